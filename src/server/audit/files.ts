@@ -1,5 +1,6 @@
-import { open, readFile, rm, stat, truncate } from 'node:fs/promises';
+import { appendFile, readFile, rm, stat, truncate } from 'node:fs/promises';
 import { join } from 'node:path';
+import { syncDirectory } from '../../platform/system/index.ts';
 import { chained, FORMAT, fileName, fileNumbers, type Link, linkOf, ORIGIN } from './chain.ts';
 
 /** A file is read as a whole at the start, and to verify it. */
@@ -86,8 +87,8 @@ export class AuditFiles {
       return 0;
     }
     if (isNew) await this.#makeRoom();
-    await sync(this.#path(this.#number), text);
-    if (isNew && process.platform !== 'win32') await sync(this.#options.directory);
+    await appendFile(this.#path(this.#number), text, { mode: 0o640, flush: true });
+    if (isNew) await syncDirectory(this.#options.directory);
     this.#size += bytes;
     this.head = { seq: head.seq, hash: head.hash };
     return count;
@@ -135,16 +136,5 @@ export class AuditFiles {
 
   #path(number: number): string {
     return join(this.#options.directory, fileName(number));
-  }
-}
-
-/** Appends to a file and makes it durable. Without text, the path is a directory. */
-async function sync(path: string, text?: string): Promise<void> {
-  const file = await open(path, text === undefined ? 'r' : 'a', 0o640);
-  try {
-    if (text !== undefined) await file.appendFile(text);
-    await file.sync();
-  } finally {
-    await file.close();
   }
 }

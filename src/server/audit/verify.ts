@@ -1,5 +1,6 @@
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import { tryParseJson } from '../../tools/client/portable.ts';
 import { FORMAT, fileName, fileNumbers, follows, type Link, linkOf } from './chain.ts';
 
 const FAULTS_MAX = 20;
@@ -39,7 +40,7 @@ export async function verifyAuditLog(directory: string, expected?: string): Prom
         fault(`${name}:${i + 1}: this is no record of a known format`);
         continue;
       }
-      const previous = found.last ?? { seq: link.seq - 1, hash: String(record.previous) };
+      const previous = found.last ?? { seq: link.seq - 1, hash: String(record['previous']) };
       if (!follows(previous, line, link)) {
         const what =
           link.seq === previous.seq + 1
@@ -50,9 +51,9 @@ export async function verifyAuditLog(directory: string, expected?: string): Prom
       found.first ??= link.seq;
       found.last = link;
       isExpectedSeen ||= link.hash === expected;
-      if (record.event === 'lost') found.lost += Number(record.records);
-      if (record.event === 'start' && isRunning) found.crashes++;
-      if (record.event !== 'file') isRunning = record.event !== 'stop';
+      if (record['event'] === 'lost') found.lost += Number(record['records']);
+      if (record['event'] === 'start' && isRunning) found.crashes++;
+      if (record['event'] !== 'file') isRunning = record['event'] !== 'stop';
     }
   }
   if (!found.last) fault(`${directory} has no records`);
@@ -64,13 +65,7 @@ export function missingHashText(expected: string | undefined): string {
   return `no record has the hash ${expected}`;
 }
 
-function recordOf(
-  line: string,
-): Partial<Record<'event' | 'previous' | 'records', unknown>> | undefined {
-  try {
-    const record = JSON.parse(line);
-    return record.event === 'file' && record.format !== FORMAT ? undefined : record;
-  } catch {
-    return undefined;
-  }
+function recordOf(line: string): Readonly<Record<string, unknown>> | undefined {
+  const record = tryParseJson(line) as Record<string, unknown> | undefined;
+  return record?.['event'] === 'file' && record['format'] !== FORMAT ? undefined : record;
 }

@@ -3,6 +3,7 @@
 import { DEFAULT_KMS_KEY, kmsKeyArn } from '../../api/dynamodb/index.ts';
 import { type ArnScope, DEFAULT_ARN_SCOPE } from '../../api/policy/index.ts';
 import { utf8, utf8Text } from '../../base/bytes/index.ts';
+import { tryParseJson } from '../../tools/client/index.ts';
 import { AuthFailure } from '../auth/index.ts';
 import { type Answer, type Authentication, CANNOT_CHECK } from './guard.ts';
 import { peerOf } from './handlers/regions.ts';
@@ -42,11 +43,7 @@ export function kmsAnswer({
 }
 
 function keyIdIn(body: Uint8Array): unknown {
-  try {
-    return body.length > BODY_BYTES_MAX ? undefined : JSON.parse(utf8Text(body)).KeyId;
-  } catch {
-    return undefined;
-  }
+  return body.length > BODY_BYTES_MAX ? undefined : Object(tryParseJson(utf8Text(body))).KeyId;
 }
 
 function describeKey(id: unknown, arnScope: ArnScope): HttpReply {

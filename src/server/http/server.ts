@@ -1,3 +1,4 @@
+import { once } from 'node:events';
 import { createServer, type Server } from 'node:http';
 import {
   type AddressInfo,
@@ -13,7 +14,6 @@ import {
 } from '../../api/admission/index.ts';
 import { type Budgets, budgetsOf } from '../../base/budgets/index.ts';
 import type { RecentRequests } from '../../base/monitor/index.ts';
-import type { Random } from '../../base/ports/index.ts';
 import type { Fence } from '../../cluster/router/index.ts';
 import {
   clearTimeout,
@@ -23,12 +23,10 @@ import {
   setTimeout,
 } from '../../platform/timers/index.ts';
 import { BACKLOG, drainAcceptQueue } from './accept-queue.ts';
-import type { Audit } from './audit-scope.ts';
 import { audited } from './audited.ts';
 import { HTTP_CLASSIFIER } from './classifier.ts';
-import { type DispatcherOptions, dispatcher, type HttpLog } from './dispatcher.ts';
+import { type DispatcherOptions, dispatcher } from './dispatcher.ts';
 import { EVENT_LOOP } from './event-loop.ts';
-import type { Authentication } from './guard.ts';
 import { Health } from './health.ts';
 import { HttpCounters } from './metrics/counters.ts';
 import { Origins } from './origins.ts';
@@ -45,11 +43,8 @@ import { DEFAULT_LIMITS, type HttpLimits } from './transport/limits.ts';
 import { StandardPath } from './transport/standard-path.ts';
 
 export interface HttpServerOptions
-  extends Omit<DispatcherOptions, 'address' | 'origins' | 'counters' | 'health'> {
-  /** `host:port`; port 0 takes a free one. */
-  readonly address: string;
-  /** Set if another process listens on the address. */
-  readonly shared?: SharedPort | undefined;
+  extends Omit<HttpListenerOptions, 'counters' | 'handler'>,
+    Omit<DispatcherOptions, keyof HttpListenerOptions | 'origins' | 'health'> {
   /**
    * Sites whose pages may call the API, as browsers write them: `http://localhost:5173`. There are
    * none by default (W2).
@@ -57,29 +52,14 @@ export interface HttpServerOptions
   readonly corsOrigins?: readonly string[] | undefined;
   /** Further host names under which browsers reach the listener (W1). */
   readonly consoleHosts?: readonly string[] | undefined;
-  readonly limits?: Partial<HttpLimits>;
-  /** Undefined serves plain HTTP. */
-  readonly tls?: ListenerTls | undefined;
-  /** False leaves every connection to node:http. */
-  readonly fastPath?: boolean;
   /**
    * To be shared by all listeners of a node, so that each of them can show what all have counted.
    */
   readonly counters?: HttpCounters;
-  readonly requests?: RecentRequests;
   /** Shared by all listeners of a node. By default the node is always ready. */
   readonly health?: Health;
-  readonly audit?: Audit | undefined;
-  /** While this returns true, each connection ends with its response, so that the client may reach a better node. */
-  readonly turnsAway?: () => boolean;
   /** Gets the stages behind admission, and returns what handles the requests in their place, except those of other sites' pages (W1). */
   readonly wrapHandler?: ((handler: RequestHandler) => RequestHandler) | undefined;
-  /** The time for the header Date, by which SDKs correct their signatures. The default is the machine's. */
-  readonly timeOfDay?: (() => number) | undefined;
-  /** Without it, connections outlast a freeze of the process. */
-  readonly fence?: Fence | undefined;
-  /** The default is for a memory limit of 1 GiB. */
-  readonly budgets?: Budgets;
 }
 
 export interface HttpServer {
@@ -121,22 +101,26 @@ export function startHttpServer(options: HttpServerOptions): Promise<HttpServer>
   return listener.start();
 }
 
-export interface HttpListenerOptions {
+export interface HttpListenerOptions
+  extends Pick<DispatcherOptions, 'handle' | 'counters' | 'authentication' | 'random' | 'log'> {
+  /** `host:port`; port 0 takes a free one. */
   readonly address: string;
+  /** Set if another process listens on the address. */
   readonly shared?: SharedPort | undefined;
   readonly limits?: Partial<HttpLimits>;
-  readonly random: Random;
-  readonly fastPath?: boolean;
+  /** Undefined serves plain HTTP. */
   readonly tls?: ListenerTls | undefined;
-  readonly counters: HttpCounters;
+  /** False leaves every connection to node:http. */
+  readonly fastPath?: boolean;
   readonly requests?: RecentRequests;
-  readonly log: HttpLog;
-  readonly budgets?: Budgets;
-  readonly fence?: Fence | undefined;
+  /** While this returns true, each connection ends with its response, so that the client may reach a better node. */
   readonly turnsAway?: () => boolean;
+  /** The time for the header Date, by which SDKs correct their signatures. The default is the machine's. */
   readonly timeOfDay?: (() => number) | undefined;
-  readonly handle: Api;
-  readonly authentication?: Authentication | undefined;
+  /** Without it, connections outlast a freeze of the process. */
+  readonly fence?: Fence | undefined;
+  /** The default is for a memory limit of 1 GiB. */
+  readonly budgets?: Budgets;
   /** Makes the stages between admission and the API, for the address that was taken. */
   readonly handler: (address: string, api: Api) => RequestHandler;
 }
@@ -207,17 +191,10 @@ export class HttpListener {
   }
 
   async start(): Promise<HttpServer> {
-    const {
-      random,
-      log,
-      handler,
-      tls,
-      authentication,
-      shared,
-      fence,
-      address: given,
-    } = this.#options;
-    const address = shared ? given : await listen(this.#server, given);
+    const { random, log, handler, tls, authentication, shared, fence, requests } = this.#options;
+    const address = shared
+      ? this.#options.address
+      : await listen(this.#server, this.#options.address);
     this.#server.on('error', (error) => log('listener failed', { error }));
     const budget = new ByteBudget(this.#limits.inFlightBytes);
     let api = this.#options.handle;
@@ -225,7 +202,6 @@ export class HttpListener {
       api = withinRates;
       return withByteBudget(budget, handler(address, api));
     };
-    const { requests } = this.#options;
     const nextId = requestIds(random);
     const recorder = requests && new RequestRecorder(requests, EVENT_LOOP, nextId);
     const admission = requestPipeline<HttpRequest>({
@@ -242,8 +218,6 @@ export class HttpListener {
       limits: this.#limits,
       budget,
       admission,
-      handler: admission.handle,
-      throttleDelay: admission.throttleDelay,
       authenticator: authentication?.isRequired ? authentication.authenticator : undefined,
       fence,
       timeOfDay: this.#options.timeOfDay,
@@ -264,7 +238,7 @@ export class HttpListener {
     });
     this.#server.on('drop', () => this.#accepted++);
     fence?.onRaised(() => void this.#fence());
-    if (this.#options.fastPath ?? !IS_BUN) this.#fastPath = new FastPath({ ...parts, handOver });
+    if (this.#options.fastPath ?? !IS_BUN) this.#fastPath = new FastPath(parts, handOver);
     const serve = this.#fastPath?.accept.bind(this.#fastPath) ?? handOver;
     const acceptor = new ConnectionAcceptor({ ...parts, tls, serve });
     this.#server.on('connection', () => admission.accepted());
@@ -405,15 +379,11 @@ function takeConnections(
   };
 }
 
-function listen(server: NetServer, address: string): Promise<string> {
+async function listen(server: NetServer, address: string): Promise<string> {
   const colon = address.lastIndexOf(':');
   const host = address.slice(0, colon).replace(/^\[|\]$/g, '');
-  return new Promise((resolve, reject) => {
-    server.once('error', reject);
-    server.listen({ host, port: Number(address.slice(colon + 1)), backlog: BACKLOG }, () => {
-      server.off('error', reject);
-      const { port } = server.address() as AddressInfo;
-      resolve(`${address.slice(0, colon)}:${port}`);
-    });
-  });
+  server.listen({ host, port: Number(address.slice(colon + 1)), backlog: BACKLOG });
+  await once(server, 'listening');
+  const { port } = server.address() as AddressInfo;
+  return `${address.slice(0, colon)}:${port}`;
 }

@@ -63,10 +63,7 @@ export class LocalCluster {
   readonly #notice: (message: string) => void;
   readonly #arnScope: ArnScope;
   readonly #controls: TestControls;
-  readonly #logRequest: LocalOptions['logRequest'];
-  readonly #ofTables: Pick<LocalOptions, 'allowDelete'> & { readonly memory: boolean };
-  readonly #owner: LocalOptions['owner'];
-  readonly #strict: ClusterOptions['strict'];
+  readonly #options: LocalOptions;
   #hasTables = false;
   /** That of the node which has started last. */
   #handler: RequestHandler | undefined;
@@ -78,31 +75,10 @@ export class LocalCluster {
     layout: readonly LocalNode[],
     tables: readonly DeclaredTable[],
     arnScope: ArnScope,
-    {
-      replicas,
-      corsOrigins,
-      consoleHosts,
-      enforceThroughput,
-      waitForIndexes = true,
-      rootStatus,
-      directory,
-      buckets,
-      strict,
-      logRequest,
-      allowDelete,
-      owner,
-      policies,
-      notReady,
-      peers,
-      wrapRegions,
-      wrapApi,
-      wrapHandler,
-      front,
-      replication,
-      notice: given,
-    }: LocalOptions,
+    options: LocalOptions,
   ) {
-    const notice = given ?? (() => {});
+    const { directory, buckets, policies, notReady, wrapHandler, front } = options;
+    const notice = options.notice ?? (() => {});
     const tests: { -readonly [Name in keyof TestLink]: TestLink[Name] } = {
       settings: NO_TEST,
       // Only the main cluster of `--separate-keys` has a wrapped handler, and the others are behind it.
@@ -116,30 +92,27 @@ export class LocalCluster {
           tests.settings = settings;
         },
         catchUp: async (since) => this.#members.flatMap((member) => member.catchUp(since) ?? []),
-        replication,
+        replication: options.replication,
       },
-      given ?? defaultNotice,
+      options.notice ?? defaultNotice,
     );
-    this.#strict = strict;
-    this.#logRequest = logRequest;
-    this.#owner = owner;
-    this.#ofTables = { allowDelete, memory: directory === undefined };
+    this.#options = options;
     const shared = {
       tests,
       localKeys: policies && localKeysOf(policies),
       initialCluster: layout.map(({ name, peer }) => ({ name, address: peer })),
-      initialReplicas: replicas,
-      corsOrigins,
-      consoleHosts,
-      enforceThroughput,
-      waitForIndexes,
+      initialReplicas: options.replicas,
+      corsOrigins: options.corsOrigins,
+      consoleHosts: options.consoleHosts,
+      enforceThroughput: options.enforceThroughput,
+      waitForIndexes: options.waitForIndexes ?? true,
       streamShards: LOCAL_STREAM_SHARDS,
-      rootStatus,
+      rootStatus: options.rootStatus,
       arnScope,
       notice,
-      peers,
-      wrapRegions,
-      wrapApi,
+      peers: options.peers,
+      wrapRegions: options.wrapRegions,
+      wrapApi: options.wrapApi,
       wrapHandler: (handler: RequestHandler) => {
         this.#handler = handler;
         return wrapHandler?.(handler) ?? handler;
@@ -164,7 +137,8 @@ export class LocalCluster {
   async start(): Promise<void> {
     await this.#startAll();
     await this.#createTables();
-    await this.#controls.begin(this.#strict, this.#logRequest, this.#owner);
+    const { strict, logRequest, owner } = this.#options;
+    await this.#controls.begin(strict, logRequest, owner);
     this.#hasTables = true;
   }
 
@@ -279,7 +253,8 @@ export class LocalCluster {
   #createTables(): Promise<string[]> {
     return createTables(this.#apis(), this.#tables, this.#notice, {
       recoveryDaysIn: (table) => this.#members[0]?.recoveryDaysIn(table),
-      ...this.#ofTables,
+      allowDelete: this.#options.allowDelete,
+      memory: this.#options.directory === undefined,
     });
   }
 

@@ -1,5 +1,6 @@
 import type { RegionFailure, Regions } from '../../base/ports/index.ts';
 import { nodeClock } from '../../platform/system/index.ts';
+import { pause } from '../../tools/client/index.ts';
 
 /** A message waits for this many milliseconds for the end of a pause, and then fails as if the region were unreachable. */
 const PAUSED_MS = 1_000;
@@ -10,8 +11,8 @@ export class LocalReplication {
   readonly #regions: readonly string[];
   readonly #firstDelayMs: number;
   readonly #paused = new Set<string>();
-  /** Each ends the wait of one message. */
-  readonly #waits = new Set<() => void>();
+  /** Ends the waits of all messages. */
+  #changed = new AbortController();
   #delayMs = 0;
   #isClosed = false;
 
@@ -64,26 +65,15 @@ export class LocalReplication {
         const isPaused = this.#isClosed || this.#paused.has(own) || this.#paused.has(region);
         const leftMs = began + (isPaused ? PAUSED_MS : this.#delayMs) - nodeClock.monotonic();
         if (leftMs <= 0 || this.#isClosed) return isPaused ? PAUSED : regions.send(region, message);
-        await this.#wait(leftMs);
+        await pause(leftMs, this.#changed.signal);
       }
     };
     return { own, peers, send, local: this };
   }
 
-  #wait(ms: number): Promise<void> {
-    return new Promise((resolve) => {
-      const end = () => {
-        timer.cancel();
-        this.#waits.delete(end);
-        resolve();
-      };
-      const timer = nodeClock.after(ms, end);
-      this.#waits.add(end);
-    });
-  }
-
   #wake(): void {
-    for (const end of [...this.#waits]) end();
+    this.#changed.abort();
+    this.#changed = new AbortController();
   }
 
   #named(region: string | undefined): readonly string[] {

@@ -15,30 +15,9 @@ const READY_MS_MAX = 60_000;
 const RELEASE = { bytesMin: 4 * 1024 * 1024, msMax: 10_000, pollMs: 5 };
 
 /** The options that all nodes of a cluster have in common. */
-export type SharedOptions = Pick<
+export type SharedOptions = Omit<
   ServerOptions,
-  | 'initialCluster'
-  | 'initialReplicas'
-  | 'corsOrigins'
-  | 'consoleHosts'
-  | 'enforceThroughput'
-  | 'waitForIndexes'
-  | 'streamShards'
-  | 'rootStatus'
-  | 'arnScope'
-  | 'peers'
-  | 'wrapRegions'
-  | 'wrapApi'
-  | 'wrapHandler'
-  | 'advertised'
-  | 'isBehindFront'
-  | 'notice'
-  | 'notReady'
-  | 'backupStore'
-  | 'buckets'
-  | 'thresholds'
-  | 'tests'
-  | 'localKeys'
+  keyof LocalNode | 'zone' | 'admin' | 'warn' | 'refuse' | 'fatal'
 >;
 
 /** One run of a node, from its start to its stop. */
@@ -126,20 +105,16 @@ export class Member {
   /** Resolves when the node has a map and its groups have leaders. */
   async whenReady(): Promise<void> {
     const { server, failed } = this.#running();
-    let timer = { cancel() {} };
-    const late = new Promise<never>((_, reject) => {
-      const text = `${this.layout.name} was not ready within ${READY_MS_MAX / 1000} seconds`;
-      timer = nodeClock.after(READY_MS_MAX, () => reject(new Error(text)));
-    });
-    await Promise.race([failed, server.node.whenReady(), late]).finally(() => timer.cancel());
+    const late = Promise.withResolvers<never>();
+    const text = `${this.layout.name} was not ready within ${READY_MS_MAX / 1000} seconds`;
+    const timer = nodeClock.after(READY_MS_MAX, () => late.reject(new Error(text)));
+    await Promise.race([failed, server.node.whenReady(), late.promise]).finally(() =>
+      timer.cancel(),
+    );
   }
 
   /** Calls the node's API without a connection. */
-  readonly send: Send = async (target, text, invocationId) => {
-    const request = { target, body: Buffer.from(text), invocationId };
-    const { status, body } = await this.#running().server.handle(request);
-    return { status, text: Buffer.from(body).toString() };
-  };
+  readonly send: Send = async (...request) => this.#running().server.send(...request);
 
   /** Whether the node's cluster has no table, and no stream or backup of a deleted one. */
   get isEmpty(): boolean {

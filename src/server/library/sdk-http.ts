@@ -1,7 +1,9 @@
 // Sends a request of the AWS SDK over HTTP, in the form in which the SDK's own handler would.
+
 import http from 'node:http';
 import https from 'node:https';
 import { Readable } from 'node:stream';
+import { uriEncoded } from '../../platform/sigv4/index.ts';
 import type { SdkRequest, SdkResponse } from '../../public-types.ts';
 
 /** The SDK gives errors with these codes the name `TimeoutError`, and retries them. */
@@ -42,15 +44,10 @@ export function copyOfBody(body: unknown): Buffer {
 }
 
 function pathOf({ path, query = {}, fragment }: SdkRequest): string {
-  const escaped = (text: string) =>
-    encodeURIComponent(text).replace(
-      /[!'()*]/g,
-      (one) => `%${one.charCodeAt(0).toString(16).toUpperCase()}`,
-    );
   const pairs = Object.keys(query)
     .sort()
     .flatMap((name) =>
-      [query[name]].flat().map((value) => [name, value ?? []].flat().map(escaped).join('=')),
+      [query[name]].flat().map((value) => [name, value ?? []].flat().map(uriEncoded).join('=')),
     );
   return `${path}${pairs.length > 0 ? `?${pairs.join('&')}` : ''}${fragment ? `#${fragment}` : ''}`;
 }

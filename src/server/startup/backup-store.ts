@@ -1,5 +1,4 @@
-import { realpath } from 'node:fs/promises';
-import { basename, dirname, join, relative, resolve, sep } from 'node:path';
+import { join, relative, resolve, sep } from 'node:path';
 import { ROW_RULES } from '../../api/dynamodb/index.ts';
 import { Semaphore } from '../../base/budgets/index.ts';
 import type { BackupStore, Bucket } from '../../base/ports/index.ts';
@@ -7,10 +6,11 @@ import { MemoryStore } from '../../cluster/backups/index.ts';
 import { StartError } from '../../cluster/node/index.ts';
 import type { ServicePorts } from '../../cluster/service/index.ts';
 import { EncryptedStore, NODE_CODEC, openStore } from '../../platform/object-store/index.ts';
-import { nodeClock } from '../../platform/system/index.ts';
+import { within } from '../../tools/client/index.ts';
 import { ITEM_FORMATS } from './item-formats.ts';
 import type { MasterKeyFile } from './master-key-file.ts';
 import type { ServerOptions } from './options.ts';
+import { resolveLinks } from './paths.ts';
 
 export type Stores = Pick<ServicePorts, 'store' | 'transfers'>;
 
@@ -76,16 +76,7 @@ async function bucketsOf(
 /** The location without symbolic links, and with a separator at its end. */
 async function canonicalLocation(location: string): Promise<string> {
   if (location.startsWith('s3://')) return `${location}/`;
-  const real = (path: string): Promise<string> =>
-    realpath(path).catch(async () =>
-      dirname(path) === path ? path : join(await real(dirname(path)), basename(path)),
-    );
-  const path = await new Promise<string>((done) => {
-    const timer = nodeClock.after(RESOLVE_MS_MAX, () => done(location));
-    void real(location)
-      .then(done)
-      .finally(() => timer.cancel());
-  });
+  const path = await within(RESOLVE_MS_MAX, resolveLinks(location)).catch(() => location);
   return join(path, sep);
 }
 

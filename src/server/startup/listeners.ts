@@ -54,18 +54,9 @@ interface ListenerParts {
 export async function startListeners(
   options: ServerOptions,
   { node, router, backups, globalTables, receiver, calls, fence }: Service,
-  {
-    administration,
-    health,
-    counters,
-    connections,
-    tls,
-    authentication,
-    audit,
-    forwarders,
-    timeOfDay,
-  }: ListenerParts,
+  { administration, connections, tls, forwarders, ...parts }: ListenerParts,
 ): Promise<readonly [HttpServer, ...HttpServer[]]> {
+  const { authentication, audit } = parts;
   const database = options.enforceThroughput ? throttled(router) : router;
   const budgets = budgetsOf(options.memoryLimit);
   const advertised = advertisedAddress(options, options.http);
@@ -86,6 +77,7 @@ export async function startListeners(
     auditsKeys: audit?.hasKeys,
   };
   const common = {
+    ...parts,
     random: nodeRandom,
     log: (event: string, fields: Readonly<Record<string, unknown>>) =>
       options.warn(event, fields['error']),
@@ -98,12 +90,7 @@ export async function startListeners(
     },
     budgets,
     fence,
-    counters,
     requests: node.monitor.requests,
-    health,
-    authentication,
-    timeOfDay,
-    audit,
     consoleHosts: options.consoleHosts,
     arnScope: options.arnScope,
   };

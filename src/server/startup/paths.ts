@@ -8,7 +8,7 @@ export async function isWithin(path: string, directory: string): Promise<boolean
 }
 
 /** Follows the links in the part of the path that exists. */
-async function resolveLinks(path: string): Promise<string> {
+export async function resolveLinks(path: string): Promise<string> {
   try {
     return await realpath(path);
   } catch {

@@ -19,6 +19,7 @@ import {
   processorMs,
 } from '../../platform/system/index.ts';
 import { nodeWorkers } from '../../platform/workers/index.ts';
+import type { Send } from '../../tools/client/index.ts';
 import { KeyRequirement } from '../auth/index.ts';
 import {
   type Administration,
@@ -68,6 +69,8 @@ export interface Server {
   readonly globalTables: Service['globalTables'];
   /** Handles a request of the API from this process, which is neither authenticated nor throttled. */
   handle(request: ApiRequest): Promise<ApiResponse>;
+  /** The same for a client, with bodies as text. */
+  readonly send: Send;
   /** See `HttpServer`. */
   readonly direct: Direct;
   /** See `deleteTablesAndHistory` in service/. */
@@ -165,15 +168,19 @@ export async function startServer(options: ServerOptions): Promise<Server> {
     node.monitor.admissionRefusals = () => counters.overloadRefusals;
     node.monitor.profile = async () => profileOf(options, ownMetrics({ administration, counters }));
     opened.push(sampleHistory(node, counters));
-    const handleHere = (request: ApiRequest) =>
-      handle(request, {
-        database: service.router,
-        backups: service.backups,
-        globalTables: service.globalTables,
-        address: advertisedAddress(options, options.http),
-        arnScope: options.arnScope,
-      });
-    opened.push(watchTriggers(node, handleHere));
+    const context = {
+      database: service.router,
+      backups: service.backups,
+      globalTables: service.globalTables,
+      address: advertisedAddress(options, options.http),
+      arnScope: options.arnScope,
+    };
+    const send: Send = async (target, text, invocationId) => {
+      const request = { target, body: Buffer.from(text), invocationId };
+      const { status, body } = await handle(request, context);
+      return { status, text: Buffer.from(body).toString() };
+    };
+    opened.push(watchTriggers(node, send));
     const parts = { administration, health, counters, connections, tls, authentication, audit };
     const listeners = await startListeners(options, service, {
       ...parts,
@@ -198,7 +205,8 @@ export async function startServer(options: ServerOptions): Promise<Server> {
       backups: service.backups,
       catchUp: service.jobs.catchUp,
       globalTables: service.globalTables,
-      handle: handleHere,
+      handle: (request) => handle(request, context),
+      send,
       direct: listeners[0].direct,
       forgetPast: (deleteTables) => deleteTablesAndHistory(service.backups, deleteTables),
       stop,

@@ -1,4 +1,3 @@
-import type { ApiRequest, ApiResponse } from '../../api/dynamodb/index.ts';
 import { derived } from '../../base/collections/index.ts';
 import type { TriggerReport, TriggerVitals } from '../../base/monitor/index.ts';
 import { checkpointTablesIn } from '../../cluster/backups/index.ts';
@@ -16,15 +15,11 @@ const RETRIES = { pauseMsFirst: 100, pauseMsMax: 1_000, waitMsMax: 10_000 };
  * Measures all triggers while this node leads the controller, until the returned function is called. Triggers are clients, and one that
  * does not run reports nothing. So the node reads their checkpoints, in each table that has the key of a checkpoint table.
  */
-export function watchTriggers(
-  node: Node,
-  handle: (request: ApiRequest) => Promise<ApiResponse>,
-): () => void {
+export function watchTriggers(node: Node, sendHere: Send): () => void {
   const stopped = new AbortController();
   const send: Send = async (target, text) => {
     stopped.signal.throwIfAborted();
-    const { status, body } = await handle({ target, body: Buffer.from(text) });
-    return { status, text: Buffer.from(body).toString() };
+    return sendHere(target, text);
   };
   const tables = () => checkpointTablesOf(node.map.tables);
   let vitals: TriggerVitals = {};

@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto';
 import type { ExpiryDelay, IndexChoice } from '../../base/ports/index.ts';
-import { nodeClock } from '../../platform/system/index.ts';
 import type { FaultRule } from '../../public-types.ts';
+import { pause } from '../../tools/client/index.ts';
 import type { MatchedRequest, RuleContext, Stage } from './faults/fault-kind.ts';
 import { FAULT_KINDS, type Part, STRICT } from './faults/kinds.ts';
 import type { Outcome, SeenRequest, Serve } from './seen-request.ts';
@@ -32,8 +32,10 @@ export class ActiveRule {
   readonly #seen = new Map<string, number>();
   /** The operations and tables in which a part has seen a request that its fault could have affected. */
   readonly #hadChance = new Set<string>();
-  /** The function that ends each pause, and whether advancing the clock calls it. */
-  readonly #pauses = new Map<() => void, boolean>();
+  /** Ends the pauses that outlast an advance of the clock. */
+  readonly #ended = new AbortController();
+  /** Ends the pauses that an advance of the clock skips. */
+  #advanced = new AbortController();
   #isOver = false;
 
   constructor(id: number, rule: FaultRule) {
@@ -59,8 +61,8 @@ export class ActiveRule {
       isStrict: this.rule.fault === 'strict',
       hold,
       delayExpiry: (delay: ExpiryDelay) => void this.expiryDelays.push(delay),
-      pause: (ms: number) => this.#pause(ms, false),
-      elapse: (ms: number) => this.#pause(ms, true),
+      pause: (ms: number) => this.#pause(ms, this.#ended),
+      elapse: (ms: number) => this.#pause(ms, this.#advanced),
     };
     const { rule } = this;
     const parts =
@@ -75,11 +77,13 @@ export class ActiveRule {
 
   end(): void {
     this.#isOver = true;
-    for (const resume of this.#pauses.keys()) resume();
+    this.#ended.abort();
+    this.#advanced.abort();
   }
 
   onAdvance(): void {
-    for (const [resume, isSkipped] of [...this.#pauses]) if (isSkipped) resume();
+    this.#advanced.abort();
+    this.#advanced = new AbortController();
   }
 
   /** Passes the request through the parts from `position` on, and then to `last`. */
@@ -121,17 +125,8 @@ export class ActiveRule {
     return stage({ request, targets, chosen, strikes, count, random, next, serve: trip.serve });
   }
 
-  #pause(ms: number, isSkipped: boolean): Promise<void> {
-    if (this.#isOver) return Promise.resolve();
-    return new Promise((resolve) => {
-      const resume = () => {
-        timer.cancel();
-        this.#pauses.delete(resume);
-        resolve();
-      };
-      const timer = nodeClock.after(ms, resume);
-      this.#pauses.set(resume, isSkipped);
-    });
+  async #pause(ms: number, { signal }: AbortController): Promise<void> {
+    if (!this.#isOver) await pause(ms, signal);
   }
 }
 

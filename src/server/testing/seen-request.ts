@@ -10,6 +10,7 @@ import {
 import type { ArnScope } from '../../api/policy/index.ts';
 import { utf8, utf8Text } from '../../base/bytes/index.ts';
 import type { StreamValue } from '../../public-types.ts';
+import { tryParseJson } from '../../tools/client/index.ts';
 
 /** A request of the API. The body stays valid. */
 export interface Intercepted {
@@ -54,13 +55,9 @@ export class SeenRequest {
 
   /** Undefined if the node will refuse the request for its form. */
   static of(raw: Intercepted): SeenRequest | undefined {
-    try {
-      const input: unknown = JSON.parse(utf8Text(raw.body));
-      const seen = input === asObject(input) ? new SeenRequest(raw, asObject(input)) : undefined;
-      return seen?.operation ? seen : undefined;
-    } catch {
-      return undefined;
-    }
+    const input = tryParseJson(utf8Text(raw.body));
+    const seen = input === asObject(input) ? new SeenRequest(raw, asObject(input)) : undefined;
+    return seen?.operation ? seen : undefined;
   }
 
   /** Returns a copy of the request with other members. One that is undefined is left out. */

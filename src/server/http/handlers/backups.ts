@@ -5,7 +5,7 @@ import { errorReply, jsonReply } from '../replies.ts';
 import type { HttpReply, HttpRequest } from '../request.ts';
 import type { AdminService } from '../service.ts';
 import { readBackupRequest } from './backup-request.ts';
-import { malformed, unreadable } from './commands.ts';
+import { answerReply, malformed, unreadable } from './commands.ts';
 
 /** Everything in the store, or with `progress=true` only the work in progress, which needs no store. */
 export function listBackups({ query }: HttpRequest, service: AdminService): Promise<HttpReply> {
@@ -54,7 +54,7 @@ async function replyTo(work: Promise<object>): Promise<HttpReply> {
     const isUnavailable =
       error instanceof StoreError ||
       (error instanceof BackupRefusal && error.kind === 'unavailable');
-    return jsonReply(isUnavailable ? 503 : 409, {
+    return answerReply({
       outcome: isUnavailable ? 'unavailable' : 'refused',
       reason: error.message,
     });

@@ -5,6 +5,7 @@ import type { HttpReply, HttpRequest } from '../request.ts';
 import type { Administration, AdminService } from '../service.ts';
 
 const COMMAND_BYTES_MAX = 64 * 1024;
+const STATUSES = { done: 200, refused: 409, unavailable: 503, malformed: 400 };
 
 /** The JSON response to a command. Statuses: 200, 409, 503, and 400, 403, 413 or 415 for a malformed request. */
 export interface CommandAnswer {
@@ -16,34 +17,39 @@ export interface CommandAnswer {
 }
 
 /** Runs a command of an operator. */
-export async function command(
+export function command(request: HttpRequest, service: AdminService): Promise<HttpReply> {
+  return serveCommand(request, readOperatorCommand, async (read) =>
+    answerReply(await run(read, service.administration)),
+  );
+}
+
+async function run(read: OperatorCommand, administration: Administration): Promise<CommandAnswer> {
+  const outcome = await administration.command(read);
+  switch (outcome?.kind) {
+    case undefined:
+      return {
+        outcome: 'unavailable',
+        reason: 'the controller gave no answer: it may be done or not',
+      };
+    case 'done':
+      return { outcome: 'done', reason: '', findings: outcome.findings };
+    case 'refused':
+      return { outcome: 'refused', reason: outcome.reason };
+    default:
+      throw new InvariantError(`${read.kind} was answered with ${outcome?.kind}`);
+  }
+}
+
+/** Runs the command in the body, unless `read` returns a mistake. The reply has it for the audit log. */
+export async function serveCommand<Command extends object>(
   request: HttpRequest,
-  { administration }: AdminService,
+  read: (body: Uint8Array) => Command | string,
+  serve: (command: Command) => Promise<HttpReply>,
 ): Promise<HttpReply> {
   const refusal = unreadable(request);
   if (refusal) return refusal;
-  const read = readOperatorCommand(request.body);
-  if (typeof read === 'string') return malformed(read);
-  return { ...(await run(read, administration)), command: read };
-}
-
-async function run(read: OperatorCommand, administration: Administration): Promise<HttpReply> {
-  const outcome = await administration.command(read);
-  if (!outcome) {
-    return reply(503, 'unavailable', 'the controller gave no answer: it may be done or not');
-  }
-  switch (outcome.kind) {
-    case 'done':
-      return jsonReply(200, {
-        outcome: 'done',
-        reason: '',
-        findings: outcome.findings,
-      } satisfies CommandAnswer);
-    case 'refused':
-      return reply(409, 'refused', outcome.reason);
-    default:
-      throw new InvariantError(`${read.kind} was answered with ${outcome.kind}`);
-  }
+  const command = read(request.body);
+  return typeof command === 'string' ? malformed(command) : { command, ...(await serve(command)) };
 }
 
 /** The refusal of a command whose body has the wrong type or size. */
@@ -55,10 +61,9 @@ export function unreadable(request: HttpRequest): HttpReply | undefined {
 }
 
 export function malformed(reason: string, status = 400): HttpReply {
-  return reply(status, 'malformed', reason);
+  return { ...answerReply({ outcome: 'malformed', reason }), status };
 }
 
-function reply(status: number, outcome: CommandAnswer['outcome'], reason = ''): HttpReply {
-  const body: CommandAnswer = { outcome, reason };
-  return jsonReply(status, body);
+export function answerReply(answer: CommandAnswer): HttpReply {
+  return jsonReply(STATUSES[answer.outcome], answer);
 }

@@ -2,13 +2,11 @@ import { utf8Text } from '../../../base/bytes/index.ts';
 import { checked, object, oneOf, orMessage, parsedJson, text } from '../../../base/schema/index.ts';
 import type { CompactionRequest } from '../../../cluster/node/index.ts';
 import { nodeName } from '../operator-command.ts';
-import { jsonReply } from '../replies.ts';
 import type { HttpReply, HttpRequest } from '../request.ts';
 import type { AdminService } from '../service.ts';
-import { malformed, unreadable } from './commands.ts';
+import { answerReply, serveCommand } from './commands.ts';
 
 const KINDS = ['plan-compaction', 'start-compaction', 'cancel-compaction'] as const;
-const STATUSES = { done: 200, refused: 409, unavailable: 503 } as const;
 
 /** Plans, starts or cancels the compaction of one node. Its progress is part of the status. */
 export async function compaction(
@@ -16,12 +14,9 @@ export async function compaction(
   { administration: { compactor } }: AdminService,
 ): Promise<HttpReply> {
   if (!compactor) throw new Error('this listener has no compactions');
-  const refusal = unreadable(request);
-  if (refusal) return refusal;
-  const read = orMessage(() => requestOf(parsedJson(utf8Text(request.body), 'the body')));
-  if (typeof read === 'string') return malformed(read);
-  const answer = await compactor.request(read);
-  return { ...jsonReply(STATUSES[answer.outcome], answer), command: read };
+  const read = (body: Uint8Array) =>
+    orMessage(() => requestOf(parsedJson(utf8Text(body), 'the body')));
+  return serveCommand(request, read, async (asked) => answerReply(await compactor.request(asked)));
 }
 
 function requestOf(body: unknown): CompactionRequest {

@@ -1,11 +1,8 @@
 import { InvariantError } from '../../../base/invariant/index.ts';
 import { type KeyAnswer, type KeyCommands, readKeyRequest } from '../../auth/index.ts';
-import { jsonReply } from '../replies.ts';
 import type { HttpReply, HttpRequest } from '../request.ts';
 import type { AdminService } from '../service.ts';
-import { malformed, unreadable } from './commands.ts';
-
-const STATUSES = { done: 200, refused: 409, unavailable: 503 };
+import { answerReply, malformed, unreadable } from './commands.ts';
 
 export async function listKeys(_: HttpRequest, service: AdminService): Promise<HttpReply> {
   return replyOf(await keysOf(service).list());
@@ -30,5 +27,5 @@ function keysOf({ administration }: AdminService): KeyCommands {
 }
 
 function replyOf(answer: KeyAnswer): HttpReply {
-  return { ...jsonReply(STATUSES[answer.outcome], answer), headers: ['Cache-Control', 'no-store'] };
+  return { ...answerReply(answer), headers: ['Cache-Control', 'no-store'] };
 }

@@ -9,6 +9,7 @@ import {
 } from '../../../api/dynamodb/index.ts';
 import { utf8Text } from '../../../base/bytes/index.ts';
 import type { TableUsage } from '../../../base/monitor/index.ts';
+import { tryParseJson } from '../../../tools/client/index.ts';
 import type { Serve } from '../../testing/index.ts';
 import { errorReply, jsonReply } from '../replies.ts';
 import type { HttpReply, HttpRequest } from '../request.ts';
@@ -34,11 +35,8 @@ export async function testCommand(
   if (request.method === 'POST') {
     const refusal = unreadable(request);
     if (refusal) return refusal;
-    try {
-      command = JSON.parse(utf8Text(request.body));
-    } catch {
-      return malformed('the body is not JSON');
-    }
+    command = tryParseJson(utf8Text(request.body));
+    if (command === undefined) return malformed('the body is not JSON');
   }
   const last = query.get('last');
   if (last !== null && !/^\d+$/.test(last)) return malformed('last must be a whole number');

@@ -1,8 +1,9 @@
 import type { Source } from '../../../api/policy/index.ts';
 import { setImmediate } from '../../../platform/timers/index.ts';
-import type { HttpReply, HttpRequest, RequestHandler } from '../request.ts';
+import type { HttpReply, HttpRequest } from '../request.ts';
+import type { PathOptions } from './path-options.ts';
 import { headersOf } from './reply-writer.ts';
-import { type ListenerState, onHangUp } from './source.ts';
+import { onHangUp } from './source.ts';
 
 /** A `POST /` from a client in this process. */
 export interface DirectRequest {
@@ -23,26 +24,19 @@ export interface DirectResponse {
 /** `settle` is called once. Without a response, the connection has been broken. */
 export type Direct = (request: DirectRequest, settle: (response?: DirectResponse) => void) => void;
 
-export interface DirectPathOptions extends ListenerState {
-  readonly handler: RequestHandler;
-  readonly nextId: () => string;
-  readonly timeOfDay?: (() => number) | undefined;
-  readonly failed: (event: string, error: unknown) => void;
-}
-
 /** Takes requests without a socket. Each counts as a connection of its own, and passes all stages behind the transport. */
 export class DirectPath {
-  readonly #options: DirectPathOptions;
+  readonly #options: PathOptions;
   /** The functions that end the requests in flight. */
   readonly #open = new Set<(reply?: HttpReply) => void>();
   #onIdle: (() => void) | undefined;
 
-  constructor(options: DirectPathOptions) {
+  constructor(options: PathOptions) {
     this.#options = options;
   }
 
   readonly send: Direct = (request, settle) => {
-    const { handler, nextId, timeOfDay, givesUp, failed } = this.#options;
+    const { admission, nextId, timeOfDay, givesUp, failed } = this.#options;
     const end = (reply?: HttpReply) => {
       if (!this.#open.delete(end)) return;
       if (!reply) settle();
@@ -59,7 +53,7 @@ export class DirectPath {
     // Many requests are answered without a turn of the event loop. A client that polls with them would keep all timers from firing.
     setImmediate(() => {
       try {
-        if (this.#open.has(end)) handler(requestOf(request, source), { respond: end });
+        if (this.#open.has(end)) admission.handle(requestOf(request, source), { respond: end });
       } catch (error) {
         failed('request failed', error);
         end();

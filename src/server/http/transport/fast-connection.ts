@@ -1,5 +1,4 @@
 import type { Socket } from 'node:net';
-import type { Admission } from '../../../api/admission/index.ts';
 import {
   isThrottling,
   LARGE_BYTES,
@@ -9,24 +8,20 @@ import {
 import type { Source } from '../../../api/policy/index.ts';
 import { dataViewOf } from '../../../base/bytes/index.ts';
 import { nextTick } from '../../../platform/timers/index.ts';
-import type { HttpReply, HttpRequest } from '../request.ts';
+import type { HttpReply } from '../request.ts';
 import type { ArrivalBatch } from './arrivals.ts';
 import { busy } from './body.ts';
-import type { ByteBudget } from './byte-budget.ts';
 import { Exchange, type ExchangeOwner } from './exchange.ts';
 import { type HeadParser, INCOMPLETE, OTHER } from './head-parser.ts';
-import type { HttpLimits } from './limits.ts';
 import { mayAnswerLong } from './long-responses.ts';
 import { PartialRequest } from './partial-request.ts';
+import type { PathOptions } from './path-options.ts';
 import { refusalOf } from './refusal.ts';
 import { isRenderedWhole, type ReplyRenderer } from './reply-writer.ts';
-import { type ListenerState, sourceOf } from './source.ts';
+import { sourceOf } from './source.ts';
 
 /** Everything that the connections of the fast path share. */
-export interface FastPathContext extends ListenerState {
-  readonly limits: HttpLimits;
-  readonly budget: ByteBudget;
-  readonly admission: Admission<HttpRequest>;
+export interface FastPathContext extends Omit<PathOptions, 'authenticator' | 'nextId'> {
   readonly parser: HeadParser;
   readonly renderer: ReplyRenderer;
   readonly arrivals: ArrivalBatch;
@@ -49,11 +44,8 @@ export interface FastPathContext extends ListenerState {
   waitsForOthers(connection: FastConnection): boolean;
   /** Calls `close` in this or a later turn, since closing thousands of connections in one turn would stall the node (H6). */
   closeInTurn(close: () => void): void;
-  /** Whether every connection ends when its requests are answered. */
-  isClosing(): boolean;
   /** The text of a response after which the connection ends. */
   refusal(reply: HttpReply): string;
-  failed(event: string, error: unknown): void;
   /** Called when the connection is closed, or has been given to node:http. */
   forget(connection: FastConnection): void;
   /**

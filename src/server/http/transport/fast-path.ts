@@ -9,33 +9,15 @@ import {
   setImmediate,
   setInterval,
 } from '../../../platform/timers/index.ts';
-import type { Authenticator } from '../../auth/index.ts';
 import type { HttpReply, HttpRequest } from '../request.ts';
 import { ArrivalBatch } from './arrivals.ts';
 import type { ByteBudget } from './byte-budget.ts';
 import { FastConnection, type FastPathContext } from './fast-connection.ts';
 import { HeadParser } from './head-parser.ts';
 import type { HttpLimits } from './limits.ts';
+import type { PathOptions } from './path-options.ts';
 import { refusalText } from './refusal.ts';
 import { ReplyRenderer } from './reply-writer.ts';
-import type { ListenerState } from './source.ts';
-
-export interface FastPathOptions extends ListenerState {
-  readonly limits: HttpLimits;
-  readonly budget: ByteBudget;
-  readonly authenticator: Authenticator | undefined;
-  readonly admission: Admission<HttpRequest>;
-  /** Whether a connection ends when its requests are answered. */
-  readonly isClosing: () => boolean;
-  readonly timeOfDay?: (() => number) | undefined;
-  readonly nextId: (unread?: HttpReply) => string;
-  readonly failed: (event: string, error: unknown) => void;
-  /**
-   * Gives a connection to node:http. Everything that was not answered is back in the socket, which
-   * is paused.
-   */
-  readonly handOver: (socket: Socket) => void;
-}
 
 const SWEEP_MS_MIN = 50;
 const SWEEP_MS_MAX = 1000;
@@ -55,7 +37,11 @@ export class FastPath implements FastPathContext {
   readonly fence: Fence | undefined;
   readonly parser: HeadParser;
   readonly renderer: ReplyRenderer;
-  readonly #options: FastPathOptions;
+  readonly isClosing: () => boolean;
+  readonly givesUp: () => boolean;
+  readonly failed: PathOptions['failed'];
+  readonly handOver: (socket: Socket) => void;
+  readonly #options: PathOptions;
   readonly #connections = new Set<FastConnection>();
   readonly #timer: NodeJS.Timeout;
   readonly #sweepMs: number;
@@ -68,7 +54,7 @@ export class FastPath implements FastPathContext {
   #readingSince = 0;
   #now = 0;
 
-  constructor(options: FastPathOptions) {
+  constructor(options: PathOptions, handOver: (socket: Socket) => void) {
     const { limits, budget, admission, authenticator, nextId } = options;
     this.#options = options;
     this.limits = limits;
@@ -76,6 +62,10 @@ export class FastPath implements FastPathContext {
     this.arrivals = new ArrivalBatch(admission, authenticator);
     this.admission = admission;
     this.fence = options.fence;
+    this.isClosing = options.isClosing;
+    this.givesUp = options.givesUp;
+    this.failed = options.failed;
+    this.handOver = handOver;
     this.parser = new HeadParser(limits.headerBytes, limits.bodyBytes);
     this.renderer = new ReplyRenderer(nextId, limits.keepAliveTimeoutMs, this.#date());
     const shortest = Math.min(
@@ -157,28 +147,12 @@ export class FastPath implements FastPathContext {
     return true;
   }
 
-  isClosing(): boolean {
-    return this.#options.isClosing();
-  }
-
-  givesUp(): boolean {
-    return this.#options.givesUp();
-  }
-
   refusal(reply: HttpReply): string {
     return refusalText(reply, this.#options.nextId());
   }
 
-  failed(event: string, error: unknown): void {
-    this.#options.failed(event, error);
-  }
-
   forget(connection: FastConnection): void {
     this.#connections.delete(connection);
-  }
-
-  handOver(socket: Socket): void {
-    this.#options.handOver(socket);
   }
 }
 

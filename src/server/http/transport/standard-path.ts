@@ -1,45 +1,28 @@
 import type { IncomingMessage, Server, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
-import {
-  isThrottling,
-  REQUEST_OVERHEAD_BYTES,
-  type ThrottleDelay,
-} from '../../../api/admission/index.ts';
+import { isThrottling, REQUEST_OVERHEAD_BYTES } from '../../../api/admission/index.ts';
 import { clearTimeout, performance, setTimeout } from '../../../platform/timers/index.ts';
 import { errorReply } from '../replies.ts';
-import type { HttpReply, HttpRequest, RequestHandler } from '../request.ts';
+import type { HttpReply, HttpRequest } from '../request.ts';
 import { type BodyResult, busy, readBody, refused } from './body.ts';
-import { type ByteBudget, ByteLease } from './byte-budget.ts';
+import { ByteLease } from './byte-budget.ts';
 import { compressed, encodingFor, wantsCompression } from './compression.ts';
-import type { HttpLimits } from './limits.ts';
 import { mayAnswerLong } from './long-responses.ts';
+import type { PathOptions } from './path-options.ts';
 import { refusalOf, refusalText } from './refusal.ts';
 import { writeHead } from './reply-writer.ts';
-import type { ListenerState } from './source.ts';
 import { StandardConnection } from './standard-connection.ts';
-
-export interface StandardPathOptions extends ListenerState {
-  readonly limits: HttpLimits;
-  readonly budget: ByteBudget;
-  readonly handler: RequestHandler;
-  readonly throttleDelay: ThrottleDelay;
-  /** Whether a connection ends when its requests are answered. */
-  readonly isClosing: () => boolean;
-  readonly timeOfDay?: (() => number) | undefined;
-  readonly nextId: (unread?: HttpReply) => string;
-  readonly failed: (event: string, error: unknown) => void;
-}
 
 /** The request path through node:http, for all requests that are not of the plain form. */
 export class StandardPath {
-  readonly #options: StandardPathOptions;
+  readonly #options: PathOptions;
   readonly #connections = new WeakMap<object, StandardConnection>();
   readonly #server: Server;
   /** Each responds to a request that the handler has. */
   readonly #unanswered = new Set<(reply: HttpReply) => void>();
   #dropsIdle = false;
 
-  constructor(server: Server, options: StandardPathOptions) {
+  constructor(server: Server, options: PathOptions) {
     this.#options = options;
     this.#server = server;
     server.on('request', (message, response) => this.#begin(message, response));
@@ -101,7 +84,7 @@ export class StandardPath {
     response: ServerResponse,
     lease: ByteLease,
   ): Promise<void> {
-    const { handler, throttleDelay, nextId } = this.#options;
+    const { admission, nextId } = this.#options;
     const connection = this.#connectionOf(message.socket);
     const place = connection.started++;
     const result = await this.#bodyOf(message, lease);
@@ -125,10 +108,12 @@ export class StandardPath {
         resolve(found);
       };
       this.#unanswered.add(respond);
-      handler(request, { respond });
+      admission.handle(request, { respond });
     });
     if (isThrottling(reply))
-      await new Promise<void>((send) => throttleDelay.pace(send, since, request.body.length));
+      await new Promise<void>((send) =>
+        admission.throttleDelay.pace(send, since, request.body.length),
+      );
     const encoding = wantsCompression(reply) && encodingFor(request.header('accept-encoding'));
     if (encoding) {
       reply = await compressed(reply, encoding);

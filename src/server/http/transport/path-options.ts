@@ -1,0 +1,19 @@
+import type { Admission } from '../../../api/admission/index.ts';
+import type { Authenticator } from '../../auth/index.ts';
+import type { HttpReply, HttpRequest } from '../request.ts';
+import type { ByteBudget } from './byte-budget.ts';
+import type { HttpLimits } from './limits.ts';
+import type { ListenerState } from './source.ts';
+
+/** What a listener gives to each of its paths: the fast, the standard and the direct one. */
+export interface PathOptions extends ListenerState {
+  readonly limits: HttpLimits;
+  readonly budget: ByteBudget;
+  readonly authenticator: Authenticator | undefined;
+  readonly admission: Admission<HttpRequest>;
+  /** Whether a connection ends when its requests are answered. */
+  readonly isClosing: () => boolean;
+  readonly timeOfDay?: (() => number) | undefined;
+  readonly nextId: (unread?: HttpReply) => string;
+  readonly failed: (event: string, error: unknown) => void;
+}
