@@ -1,6 +1,5 @@
-import { Option } from 'commander';
 import { addConnectionFlags } from '../client/connection-flags.ts';
-import { duration, lazily, pause, wholeNumber } from '../options/arguments.ts';
+import { duration, durationOption, lazily, pause, wholeNumber } from '../options/arguments.ts';
 import type { CommandWithExample } from '../options/help.ts';
 
 const keys = () => import('./keys.ts');
@@ -71,13 +70,10 @@ export function addKeysCommands(program: CommandWithExample): void {
     .description('give a key a new id and secret')
     .example('flotilla keys rotate shop --grace 1h')
     .argument(...NAME)
-    .addOption(
-      new Option(
-        '--grace <duration>',
-        'how long the old secret stays valid: 30m, 48h, or 0s if it has leaked',
-      )
-        .argParser(pause)
-        .makeOptionMandatory(),
+    .requiredOption(
+      '--grace <duration>',
+      'how long the old secret stays valid: 30m, 48h, or 0s if it has leaked',
+      pause,
     )
     .option(...SAME_AS)
     .option(...AS_JSON)
@@ -105,11 +101,7 @@ export function addKeysCommands(program: CommandWithExample): void {
       'print temporary credentials for the key in AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY',
     )
     .example('flotilla keys session --duration 15m --policy read-only')
-    .addOption(
-      new Option('--duration <duration>', 'how long they are valid')
-        .argParser(duration)
-        .default(duration('1h'), '1h'),
-    )
+    .addOption(durationOption('--duration <duration>', 'how long they are valid', '1h'))
     .option(...POLICY)
     .option('--name <name>', 'name of the session in the audit log')
     .option('--json', 'print JSON, as for a credential_process')

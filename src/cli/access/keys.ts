@@ -20,7 +20,7 @@ import {
   SESSION_SECONDS,
 } from '../../server/auth/index.ts';
 import { tryParseJson } from '../../tools/client/index.ts';
-import type { AdminClient } from '../client/admin-client.ts';
+import type { AdminFlags } from '../client/connection-flags.ts';
 import { credentialsOf, readMasterKeys } from '../client/credentials.ts';
 import { readJsonText, readText } from '../options/user-files.ts';
 import { fail, notice } from '../output/fail.ts';
@@ -29,9 +29,7 @@ import { table } from '../output/table.ts';
 
 const PATH = '/_flotilla/keys';
 
-interface KeyOptions {
-  readonly admin: AdminClient;
-  readonly json?: boolean;
+interface KeyOptions extends AdminFlags {
   readonly policy?: string;
   readonly trust?: string;
   readonly rate?: number;

@@ -6,6 +6,7 @@ import { isoTime } from '../../server/doctor/index.ts';
 import type { CommandAnswer } from '../../server/http/index.ts';
 import type { BackupProgress } from '../../state/controller/index.ts';
 import type { AdminClient } from '../client/admin-client.ts';
+import type { AdminFlags } from '../client/connection-flags.ts';
 import { fail } from '../output/fail.ts';
 import { print, printError, printJson, printPage, styled } from '../output/print.ts';
 import { pluralized } from '../output/progress.ts';
@@ -15,11 +16,6 @@ import { paceText, percent, progressLines } from './backup-status.ts';
 const PATH = '/_flotilla/backups';
 /** How long the command keeps waiting while no node responds. */
 const UNREACHABLE_TIMEOUT_MS = 60_000;
-
-interface Asking {
-  readonly admin: AdminClient;
-  readonly json?: boolean;
-}
 
 /** Sends a request. Unless it is done, the process exits with the reason. */
 export function askBackups<Kind extends BackupRequest['kind']>(
@@ -72,7 +68,7 @@ export async function createBackup({
   // A restore by the usual name must not find a backup that lacks tables.
   name = tables ? 'partial' : 'manual',
   wait,
-}: Asking & {
+}: AdminFlags & {
   readonly name?: string;
   readonly tables?: readonly string[];
   readonly wait: boolean;
@@ -101,7 +97,7 @@ export async function createBackup({
   fail(`the backup lacks ${pluralized(leftOut.length, 'table')}`);
 }
 
-export async function listBackups({ admin, json }: Asking): Promise<void> {
+export async function listBackups({ admin, json }: AdminFlags): Promise<void> {
   const {
     outcome: _,
     reason: __,
@@ -155,7 +151,7 @@ export async function listBackups({ admin, json }: Asking): Promise<void> {
   printPage(sections.filter(Boolean).join('\n\n'));
 }
 
-export async function deleteBackup(id: string, { admin }: Asking): Promise<void> {
+export async function deleteBackup(id: string, { admin }: AdminFlags): Promise<void> {
   const { deleted } = await askBackups(admin, { kind: 'delete', id });
   print(`${deleted} ${id} is ${deleted === 'export' ? 'cancelled' : 'deleted'}`);
 }
@@ -165,7 +161,7 @@ export async function scheduleBackups({
   every,
   keep,
   off,
-}: Asking & {
+}: AdminFlags & {
   readonly every?: number;
   readonly keep?: number;
   readonly off?: boolean;

@@ -38,9 +38,7 @@ export function addBackupCommands(program: CommandWithExample): void {
   addConnectionFlags(command.command('schedule'))
     .description('back up the whole cluster regularly; what you do not name stays as it is')
     .example('flotilla backup schedule --every 24h --keep 7')
-    .addOption(
-      new Option('--every <duration>', 'time between two backups: 30m, 24h').argParser(duration),
-    )
+    .option('--every <duration>', 'time between two backups: 30m, 24h', duration)
     .option(
       '--keep <n>',
       'number of scheduled backups that are kept (default for the first schedule: 7)',

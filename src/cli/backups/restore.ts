@@ -3,14 +3,14 @@ import type { ClusterStatus } from '../../cluster/node/index.ts';
 import { waitText } from '../../server/doctor/index.ts';
 import { type BackupProgress, weightedShare } from '../../state/controller/index.ts';
 import type { AdminClient } from '../client/admin-client.ts';
+import type { AdminFlags } from '../client/connection-flags.ts';
 import { fail } from '../output/fail.ts';
 import { print, printError } from '../output/print.ts';
 import { pluralized } from '../output/progress.ts';
 import { askBackups, awaitProgress, progressPrinter } from './backup.ts';
 import { backfillLines, paceOfAll, paceText, percent } from './backup-status.ts';
 
-interface RestoreOptions {
-  readonly admin: AdminClient;
+interface RestoreOptions extends AdminFlags {
   readonly time?: 'latest' | number;
   readonly archive?: string;
   readonly tables?: readonly string[];

@@ -8,13 +8,18 @@ import { credentialsOf } from './credentials.ts';
 
 export const DEFAULT_ENDPOINT = 'http://127.0.0.1:8000';
 
+/** What the actions of most commands need. */
+export interface AdminFlags {
+  /** The client for `--endpoint`, `--master-key` and `--tls-ca`. */
+  readonly admin: AdminClient;
+  readonly json?: boolean;
+}
+
 /** The options that {@link addConnectionFlags} gives to a command. */
-export interface ConnectionFlags {
+export interface ConnectionFlags extends AdminFlags {
   readonly endpoint: string;
   readonly masterKey?: string;
   readonly tlsCa?: string;
-  /** The client for these three. */
-  readonly admin: AdminClient;
 }
 
 /** Adds the options of a command that calls a cluster. */

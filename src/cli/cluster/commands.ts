@@ -1,15 +1,14 @@
 import { Option } from 'commander';
 import { addConnectionFlags } from '../client/connection-flags.ts';
 import {
-  duration,
-  eachNodeName,
+  durationOption,
   hash,
   lazily,
+  listOf,
   nodeName,
-  nodeNames,
+  repeated,
   replicationFactor,
   wholeNumber,
-  wholeNumbers,
 } from '../options/arguments.ts';
 import type { CommandWithExample } from '../options/help.ts';
 import { joinGroup, leaveGroups, listGroups } from './groups.ts';
@@ -25,7 +24,7 @@ import {
 } from './nodes.ts';
 import { listShards, mergeShards, moveShard, reopenShards, splitShard } from './shards.ts';
 
-const ID_MAX = 0xffff_ffff;
+const ID = wholeNumber(1, 0xffff_ffff);
 
 export function addClusterCommands(program: CommandWithExample): void {
   const nodesCommand = program.command('nodes').description('nodes of the cluster');
@@ -43,7 +42,7 @@ export function addClusterCommands(program: CommandWithExample): void {
   addConnectionFlags(nodesCommand.command('compact'))
     .description('give free pages back to the file system, and erase the items of deleted tables')
     .example('flotilla nodes compact --dry-run')
-    .argument('[names...]', 'names of the nodes or their hosts; by default all', eachNodeName)
+    .argument('[names...]', 'names of the nodes or their hosts; by default all', repeated(nodeName))
     .option('--dry-run', 'only print the gain and the room that is needed')
     .addOption(
       new Option('--cancel', 'stop a compaction that another command has begun').conflicts(
@@ -90,7 +89,7 @@ export function addClusterCommands(program: CommandWithExample): void {
       'give up nodes or hosts that are lost for good, where groups have lost their majority',
     )
     .example('flotilla nodes forget b c')
-    .argument('<names...>', 'names of the nodes or their hosts', eachNodeName)
+    .argument('<names...>', 'names of the nodes or their hosts', repeated(nodeName))
     .option('--lose-data', 'do it; without this option the command only says what would be lost')
     .option('--lose-groups', 'also give up groups of which no replica is left')
     .action(forgetNodes);
@@ -104,13 +103,17 @@ export function addClusterCommands(program: CommandWithExample): void {
   addConnectionFlags(groups.command('join'))
     .description('give a new group, or one that had left, its share of the shards')
     .example('flotilla groups join 4 --nodes a,b,c')
-    .argument('<id>', 'number of the group', wholeNumber(1, ID_MAX))
-    .option('--nodes <list>', 'nodes that get the replicas of a new group: NAME,NAME,…', nodeNames)
+    .argument('<id>', 'number of the group', ID)
+    .option(
+      '--nodes <list>',
+      'nodes that get the replicas of a new group: NAME,NAME,…',
+      listOf(nodeName),
+    )
     .action(joinGroup);
   addConnectionFlags(groups.command('leave'))
     .description('move all shards of these groups to the other groups')
     .example('flotilla groups leave 2 3')
-    .argument('<ids...>', 'numbers of the groups', wholeNumbers(1, ID_MAX))
+    .argument('<ids...>', 'numbers of the groups', repeated(ID))
     .action(leaveGroups);
 
   const shards = program.command('shards').description('shards, the hash ranges of tables');
@@ -123,31 +126,27 @@ export function addClusterCommands(program: CommandWithExample): void {
   addConnectionFlags(shards.command('move'))
     .description('move a shard to another group; the balancer may move it again')
     .example('flotilla shards move 17 --to 4')
-    .argument('<shard>', 'number of the shard', wholeNumber(1, ID_MAX))
-    .requiredOption('--to <group>', 'number of the group', wholeNumber(1, ID_MAX))
+    .argument('<shard>', 'number of the shard', ID)
+    .requiredOption('--to <group>', 'number of the group', ID)
     .action(moveShard);
   addConnectionFlags(shards.command('split'))
     .description('split a shard in the middle of its range or at a hash')
     .example('flotilla shards split 17')
-    .argument('<shard>', 'number of the shard', wholeNumber(1, ID_MAX))
+    .argument('<shard>', 'number of the shard', ID)
     .option('--at <hash>', 'first hash of the upper shard, 16 hex digits', hash)
     .action(splitShard);
   addConnectionFlags(shards.command('merge'))
     .description('merge two neighbouring shards of one group')
     .example('flotilla shards merge 20 21')
-    .argument('<shard>', 'number of the shard with the lower hashes', wholeNumber(1, ID_MAX))
-    .argument(
-      '<next>',
-      'number of the shard that begins where the first one ends',
-      wholeNumber(1, ID_MAX),
-    )
+    .argument('<shard>', 'number of the shard with the lower hashes', ID)
+    .argument('<next>', 'number of the shard that begins where the first one ends', ID)
     .action(mergeShards);
   addConnectionFlags(shards.command('reopen'))
     .description(
       'serve a shard again that `nodes forget` has left as a hole, without its lost items',
     )
     .example('flotilla shards reopen 17')
-    .argument('[shard]', 'number of the shard', wholeNumber(1, ID_MAX))
+    .argument('[shard]', 'number of the shard', ID)
     .option('--table <name>', 'reopen all holes of this table instead')
     .action(reopenShards);
 
@@ -162,9 +161,7 @@ export function addClusterCommands(program: CommandWithExample): void {
       'instead, print the writes of this removed region that are missing here, as JSON lines',
     )
     .addOption(
-      new Option('--patience <time>', 'how long items that differ are read again')
-        .argParser(duration)
-        .default(10_000, '10s'),
+      durationOption('--patience <time>', 'how long items that differ are read again', '10s'),
     )
     .option('--json', 'print the result as JSON')
     .action(lazily(async () => (await import('./regions.ts')).compare));

@@ -38,7 +38,6 @@ const PHASES: Readonly<Partial<Record<CompactionProgress['phase'], string>>> = {
 interface Options extends ConnectionFlags {
   readonly dryRun?: true;
   readonly cancel?: true;
-  readonly json?: true;
 }
 
 interface Result {
@@ -109,10 +108,8 @@ function chosen({ nodes, waiting }: ClusterStatus, names: readonly string[]): No
     return found.length > 0 ? found : fail(`there is no node ${name}`);
   });
   const wanted = [...new Set(names.length > 0 ? named : nodes)];
-  const hosts = [...new Set(wanted.map(hostOf))];
-  return hosts
-    .flatMap((host) => wanted.filter((node) => hostOf(node) === host))
-    .map(({ name }) => name);
+  const hosts = Map.groupBy(wanted, (node) => hostOf(node));
+  return [...hosts.values()].flat().map(({ name }) => name);
 }
 
 function ask(admin: AdminClient, request: CompactionRequest): Promise<CompactionAnswer> {

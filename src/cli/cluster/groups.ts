@@ -18,11 +18,9 @@ interface ListedGroup {
 }
 
 /** `flotilla groups list` */
-export async function listGroups(
-  options: ConnectionFlags & { readonly json?: boolean },
-): Promise<void> {
-  const groups = groupsOf(await options.admin.status());
-  if (options.json) printJson(groups);
+export async function listGroups({ admin, json }: ConnectionFlags): Promise<void> {
+  const groups = groupsOf(await admin.status());
+  if (json) printJson(groups);
   else printPage(render(groups));
 }
 

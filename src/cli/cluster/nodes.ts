@@ -1,8 +1,7 @@
-import type { ClusterStatus, CopyProgress } from '../../cluster/node/index.ts';
+import type { ClusterStatus } from '../../cluster/node/index.ts';
 import { drainObstacle, groupsByNode } from '../../cluster/node/portable.ts';
 import {
   countHosts,
-  type HostName,
   type NodeName,
   nodesNamed,
   REPLICAS,
@@ -20,26 +19,17 @@ const POLL_MS = 1_000;
 const POLLS_FOR_MAP = 5;
 
 /** A line of `flotilla nodes list`, or an element of its output with `--json`. */
-interface ListedNode {
-  readonly name: NodeName;
-  readonly state: 'up' | 'down' | 'draining';
-  readonly http: string;
-  readonly peer: string;
-  readonly zone: string;
-  readonly host?: HostName | undefined;
+type ListedNode = ClusterStatus['nodes'][number] & {
   /** The replicas that the controller wants on the node or that are still to be deleted, including one of the controller. */
   readonly replicas: number;
   /** The number of groups that it leads. */
   readonly leads: number;
-  readonly drain?: CopyProgress | undefined;
-}
+};
 
 /** `flotilla nodes list` */
-export async function listNodes(
-  options: ConnectionFlags & { readonly json?: boolean },
-): Promise<void> {
-  const nodes = nodesOf(await options.admin.status({ limit: 0 }));
-  if (options.json) printJson(nodes);
+export async function listNodes({ admin, json }: ConnectionFlags): Promise<void> {
+  const nodes = nodesOf(await admin.status({ limit: 0 }));
+  if (json) printJson(nodes);
   else printPage(render(nodes));
 }
 
@@ -107,7 +97,7 @@ export async function preferZone(name: string, { admin }: ConnectionFlags): Prom
 /** `flotilla nodes replicas` */
 export async function replicasOfNodes(
   wanted: ReplicationFactor | undefined,
-  { admin, json }: ConnectionFlags & { readonly json?: true },
+  { admin, json }: ConnectionFlags,
 ): Promise<void> {
   const status = await admin.status({ limit: 0 });
   if (status.configNumber === 0) fail('the node has no map of a cluster yet');

@@ -20,9 +20,7 @@ import {
   unsentWrites,
 } from '../../tools/transfer/index.ts';
 import { type ConnectionFlags, command } from '../client/connection-flags.ts';
-import { credentialsOf } from '../client/credentials.ts';
 import { readPeers } from '../options/peers-file.ts';
-import { readText } from '../options/user-files.ts';
 import { fail } from '../output/fail.ts';
 import { print, printData, printError, printJson } from '../output/print.ts';
 
@@ -34,7 +32,6 @@ interface CompareOptions extends ConnectionFlags {
   readonly removed?: string;
   /** Milliseconds. */
   readonly patience: number;
-  readonly json?: boolean;
 }
 
 /** `flotilla regions compare` */
@@ -159,12 +156,8 @@ async function replicasOf(table: string, options: CompareOptions): Promise<Map<s
   return regions;
 }
 
-async function ownClient(TableName: string, { endpoint, masterKey, tlsCa }: ConnectionFlags) {
-  const client = clientOf({
-    endpoints: [endpoint],
-    credentials: await credentialsOf(masterKey),
-    ca: tlsCa === undefined ? undefined : readText(tlsCa),
-  });
+async function ownClient(TableName: string, { endpoint, admin }: ConnectionFlags) {
+  const client = clientOf({ endpoints: [endpoint], ...(await admin.trust()) });
   const { TableArn, Replicas } = membersOf(
     (await client.api.call('DescribeTable', { TableName }))['Table'],
   );

@@ -15,7 +15,7 @@ type ListedShard = ClusterStatus['tables'][number]['shards'][number] & { readonl
 
 /** `flotilla shards list` */
 export async function listShards(
-  options: ConnectionFlags & { readonly table?: string; readonly json?: boolean },
+  options: ConnectionFlags & { readonly table?: string },
 ): Promise<void> {
   const shards = await fetchShards(options.admin, options.table);
   if (options.json) printJson(shards);

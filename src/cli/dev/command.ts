@@ -1,4 +1,3 @@
-import { Option } from 'commander';
 import {
   host,
   lazily,
@@ -47,9 +46,7 @@ export function addDevCommand(program: CommandWithExample): void {
       wholeNumber(0, 65_535),
       8080,
     )
-    .addOption(
-      new Option('--data <dir>', 'directory of the data').default('./flotilla-data').conflicts([]),
-    )
+    .option('--data <dir>', 'directory of the data', './flotilla-data')
     .option('--memory', 'run all nodes in one process and keep the data in memory')
     .option(...REGION)
     .option(...ACCOUNT)

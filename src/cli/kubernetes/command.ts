@@ -1,8 +1,7 @@
-import { Option } from 'commander';
 import { addConnectionFlags } from '../client/connection-flags.ts';
 import type { ConfigurableCommand } from '../client/settings.ts';
 import {
-  duration,
+  durationOption,
   jsonObject,
   lazily,
   names,
@@ -47,7 +46,7 @@ export function addKubernetesCommands(
     withApi(async () => (await import('./reconcile.ts')).reconcile),
   );
   job('await-plan', 'wait until reconcile has finished, or needs the operator')
-    .addOption(timeout('how long one step may take', '4m'))
+    .addOption(durationOption('--timeout <duration>', 'how long one step may take', '4m'))
     .action(withApi(async () => (await import('./progress.ts')).awaitPlan));
   job('renew', 'renew the certificate when that is due, and publish its CA').action(
     withApi(async () => renew),
@@ -75,14 +74,8 @@ export function addKubernetesCommands(
     .example('flotilla kubernetes await-turn flotilla-2')
     .argument('<pod>', 'name of the pod', nodeName)
     .option('--ready-pods <host>', 'a name that DNS knows only while some pod is ready and stays')
-    .addOption(timeout('how long to wait at most', '1h'))
+    .addOption(durationOption('--timeout <duration>', 'how long to wait at most', '1h'))
     .action(lazily(async () => (await import('./turn.ts')).awaitTurn));
-}
-
-function timeout(description: string, usual: string): Option {
-  return new Option('--timeout <duration>', description)
-    .argParser(duration)
-    .default(duration(usual), usual);
 }
 
 async function renew(api: Kubernetes, wanted: Plan): Promise<void> {

@@ -1,7 +1,7 @@
 // The parsers and options that commands share. A parser returns the value of an argument, or throws what commander prints.
 
 import { isIPv6 } from 'node:net';
-import { InvalidArgumentError } from 'commander';
+import { InvalidArgumentError, Option } from 'commander';
 import { ARN_SCOPE_FORMS } from '../../api/policy/index.ts';
 import { MEMORY_LIMIT_MIN } from '../../base/budgets/index.ts';
 import type { EntryName } from '../../cluster/group/index.ts';
@@ -40,13 +40,14 @@ export function wholeNumber(low: number, high: number): (text: string) => number
   };
 }
 
-/** Parses an argument that can be given several times. */
-export function wholeNumbers(
-  low: number,
-  high: number,
-): (text: string, before?: number[]) => number[] {
-  const parse = wholeNumber(low, high);
-  return (text, before = []) => [...before, parse(text)];
+/** For an argument or option that may be given several times. Commander calls the parser for each. */
+export function repeated<T>(parse: (text: string) => T) {
+  return (text: string, before: readonly T[] = []): T[] => [...before, parse(text)];
+}
+
+/** For values with commas between them. */
+export function listOf<T>(parse: (text: string) => T): (text: string) => T[] {
+  return (text) => text.split(',').map((part) => parse(part));
 }
 
 export function partOfArns(name: keyof typeof ARN_SCOPE_FORMS): (text: string) => string {
@@ -112,10 +113,6 @@ export function host(text: string): string {
   throw new InvalidArgumentError('It must be a name or an IP address, without a port.');
 }
 
-export function hosts(text: string): string[] {
-  return text.split(',').map(host);
-}
-
 /** Parses an argument that can be given several times. */
 export function assignments(
   text: string,
@@ -137,14 +134,10 @@ export function webSites(text: string): string[] {
 }
 
 /** Parses the address at which a node is reached by the others. */
-function peerAddress(text: string): string {
+export function peerAddress(text: string): string {
   const { host } = splitAddress(address(text));
   if (host !== '0.0.0.0' && host !== '::') return text;
   throw new InvalidArgumentError(`Other nodes cannot reach this one at ${host}.`);
-}
-
-export function peerAddresses(text: string): string[] {
-  return text.split(',').map(peerAddress);
 }
 
 /** A host as it is written before a port, and the port if one was given. */
@@ -226,15 +219,6 @@ export function nodeName(text: string): string {
   return text;
 }
 
-/** Parses an argument that can be given several times. */
-export function eachNodeName(text: string, before: readonly string[] = []): string[] {
-  return [...before, nodeName(text)];
-}
-
-export function nodeNames(text: string): string[] {
-  return text.split(',').map(nodeName);
-}
-
 export function nodes(text: string): { name: string; address: string }[] {
   const list = text.split(',').map((part) => {
     const at = part.indexOf('=');
@@ -268,4 +252,14 @@ export function jsonObject(text: string): object {
     if (text.trimStart().startsWith('{')) return JSON.parse(text) as object;
   } catch {}
   throw new InvalidArgumentError('It must be an object in JSON.');
+}
+
+/** An option for a duration in milliseconds, whose help shows the default as it would be typed. */
+export function durationOption(
+  flags: string,
+  help: string,
+  usual: string,
+  parse = duration,
+): Option {
+  return new Option(flags, help).argParser(parse).default(parse(usual), usual);
 }

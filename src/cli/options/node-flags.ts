@@ -1,5 +1,5 @@
 import { DEFAULT_ARN_SCOPE } from '../../api/policy/index.ts';
-import { hosts, partOfArns, webSites } from './arguments.ts';
+import { host, listOf, partOfArns, webSites } from './arguments.ts';
 
 // The options that `dev` and `start` share.
 
@@ -12,7 +12,7 @@ export const CORS_ORIGINS = [
 export const CONSOLE_HOSTS = [
   '--console-hosts <list>',
   'further host names under which browsers may open the console, such as that of a proxy: NAME,…',
-  hosts,
+  listOf(host),
 ] as const;
 
 export const ENFORCE_THROUGHPUT = [

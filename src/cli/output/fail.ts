@@ -9,6 +9,15 @@ export function fail(reason: string): never {
   process.exit(1);
 }
 
+/** Returns the result of `work`, or fails with `prefix` and the message of what it throws. */
+export function orFail<T>(work: () => T, prefix = ''): T {
+  try {
+    return work();
+  } catch (error) {
+    return fail(prefix + (error as Error).message);
+  }
+}
+
 /** The exit code of a node that was told to stop. One that has lost its data directory has made nothing durable. */
 export function exitCodeOf({ node }: { node: { lostDirectory: string | undefined } }): number {
   return node.lostDirectory === undefined ? 0 : 1;

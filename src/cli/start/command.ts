@@ -5,14 +5,15 @@ import type { ConfigurableCommand } from '../client/settings.ts';
 import {
   address,
   advertised,
-  duration,
+  durationOption,
   entries,
   lazily,
+  listOf,
   memorySize,
   nodeName,
   nodes,
   pause,
-  peerAddresses,
+  peerAddress,
   processCount,
   replicationFactor,
   wholeNumber,
@@ -92,12 +93,12 @@ export function addStartCommand(program: ConfigurableCommand): ConfigurableComma
       'let reads of global indexes wait for the writes that this node has acknowledged',
     )
     .addOption(
-      new Option(
+      durationOption(
         '--stop-delay <duration>',
         'how long a stopping node keeps serving, so that load balancers notice; it applies only if the node has had a health check in the last minute',
-      )
-        .argParser(pause)
-        .default(pause('5s'), '5s'),
+        '5s',
+        pause,
+      ),
     )
     .optionsGroup('Cluster:')
     .option(
@@ -118,7 +119,7 @@ export function addStartCommand(program: ConfigurableCommand): ConfigurableComma
     .option(
       '--join <list>',
       'nodes of a running cluster, which this node joins with an empty directory: HOST:PORT,…',
-      peerAddresses,
+      listOf(peerAddress),
     )
     .option('--replace-self', 'with an empty directory, take the place of the member of this name')
     .option(
@@ -127,12 +128,11 @@ export function addStartCommand(program: ConfigurableCommand): ConfigurableComma
       'default',
     )
     .addOption(
-      new Option(
+      durationOption(
         '--replace-after <duration>',
         'how long a node may be unreachable before other nodes take over its replicas: 90s, 5m, 1h; the same on each node',
-      )
-        .argParser(duration)
-        .default(duration('5m'), '5m'),
+        '5m',
+      ),
     )
     .option(
       '--max-level <n>',
@@ -157,12 +157,11 @@ export function addStartCommand(program: ConfigurableCommand): ConfigurableComma
     )
     .addOption(bucketsOption())
     .addOption(
-      new Option(
+      durationOption(
         '--archive-interval <duration>',
         'how often the changes of tables with point-in-time recovery are written to the store; the same on each node',
-      )
-        .argParser(duration)
-        .default(duration('10s'), '10s'),
+        '10s',
+      ),
     )
     .optionsGroup('Limits:')
     .option(
@@ -176,19 +175,16 @@ export function addStartCommand(program: ConfigurableCommand): ConfigurableComma
       wholeNumber(1, 100_000),
     )
     .option(...ENFORCE_THROUGHPUT)
-    .addOption(
-      new Option(
-        '--group-size <MiB>',
-        'size of the items and stream records in a group above which the cluster adds groups; the same on each node',
-      )
-        .argParser(wholeNumber(4, 1024 * 1024))
-        .default(4096),
+    .option(
+      '--group-size <MiB>',
+      'size of the items and stream records in a group above which the cluster adds groups; the same on each node',
+      wholeNumber(4, 1024 * 1024),
+      4096,
     )
-    .addOption(
-      new Option(
-        '--stream-size <MiB>',
-        'delete the oldest stream records of a group before their 24 hours are over if they exceed this size or a disk runs short; the same on each node',
-      ).argParser(wholeNumber(4, 1024 * 1024)),
+    .option(
+      '--stream-size <MiB>',
+      'delete the oldest stream records of a group before their 24 hours are over if they exceed this size or a disk runs short; the same on each node',
+      wholeNumber(4, 1024 * 1024),
     )
     .option(
       '--table-metrics <n>',

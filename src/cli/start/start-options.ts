@@ -9,7 +9,7 @@ import type { Advertised } from '../options/arguments.ts';
 import { readPeers } from '../options/peers-file.ts';
 import { bucketsOf, type StoreFlags, storeOf } from '../options/store-flags.ts';
 import { type TlsFlags, tlsOf } from '../options/tls-flags.ts';
-import { fail } from '../output/fail.ts';
+import { fail, orFail } from '../output/fail.ts';
 import type { NodeLog } from './node-log.ts';
 import { withPort } from './ports.ts';
 import { exposuresOfRegions, refusalOf } from './start-exposure.ts';
@@ -162,13 +162,9 @@ export function peersReaderOf(settings: NodeSettings): ServerOptions['readPeers'
 }
 
 function peersOf(options: StartOptions): NodeSettings['peers'] {
-  try {
-    return options.peers === undefined
-      ? undefined
-      : readPeers(options.peers, checkedArnScope(options).region);
-  } catch (error) {
-    return fail((error as Error).message);
-  }
+  const { peers: file } = options;
+  if (file === undefined) return undefined;
+  return orFail(() => readPeers(file, checkedArnScope(options).region));
 }
 
 /** Logs where the node serves. A program that waits for the first line may send a signal at once. */

@@ -9,7 +9,7 @@ import type {
 import { bundleOf, type Fetched } from '../../server/doctor/index.ts';
 import { tryParseJson } from '../../tools/client/portable.ts';
 import type { AdminClient } from '../client/admin-client.ts';
-import { fail } from '../output/fail.ts';
+import { fail, orFail } from '../output/fail.ts';
 import { printError } from '../output/print.ts';
 
 const TABLES_MAX = 1_000;
@@ -39,11 +39,8 @@ export async function writeBundle(
     admin: origin,
     ...bundle,
   };
-  try {
-    writeFileSync(file, `${JSON.stringify(document, undefined, 1)}\n`, { mode: 0o600 });
-  } catch (error) {
-    fail(`cannot write the bundle: ${(error as Error).message}`);
-  }
+  const text = `${JSON.stringify(document, undefined, 1)}\n`;
+  orFail(() => writeFileSync(file, text, { mode: 0o600 }), 'cannot write the bundle: ');
   printError(
     `wrote ${file}, which names nodes, addresses, tables and attributes, but has no secrets or items`,
   );

@@ -21,15 +21,13 @@ import {
   withKey,
 } from '../../server/doctor/index.ts';
 import type { AdminClient } from '../client/admin-client.ts';
-import { addConnectionFlags } from '../client/connection-flags.ts';
+import { type AdminFlags, addConnectionFlags } from '../client/connection-flags.ts';
 import type { CommandWithExample } from '../options/help.ts';
 import { fail } from '../output/fail.ts';
 import { print, printError, printJson, styled } from '../output/print.ts';
 import { writeBundle } from './bundle.ts';
 
-interface DoctorOptions {
-  readonly admin: AdminClient;
-  readonly json?: boolean;
+interface DoctorOptions extends AdminFlags {
   readonly bundle?: string;
   readonly checks?: readonly CheckName[];
   readonly table?: string;

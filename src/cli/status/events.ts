@@ -3,14 +3,12 @@ import { EVENTS_LIMIT_MAX, eventText } from '../../base/monitor/index.ts';
 import type { ClusterEvent, ClusterEvents } from '../../cluster/node/index.ts';
 import { ABSENCES } from '../../server/doctor/index.ts';
 import { tryParseJson } from '../../tools/client/portable.ts';
-import type { AdminClient } from '../client/admin-client.ts';
+import type { AdminFlags } from '../client/connection-flags.ts';
 import { fail, notice } from '../output/fail.ts';
 import { print, printJson, styled } from '../output/print.ts';
 import { EventFollower } from './event-follower.ts';
 
-export interface EventsOptions {
-  readonly admin: AdminClient;
-  readonly json?: boolean;
+export interface EventsOptions extends AdminFlags {
   readonly follow?: boolean;
   /** Milliseconds. */
   readonly since?: number;

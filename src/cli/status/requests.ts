@@ -12,7 +12,6 @@ import { clipped, table } from '../output/table.ts';
 interface RequestsOptions
   extends ConnectionFlags,
     Partial<Pick<ClusterRequest, 'kind' | 'table' | 'accessKey'>> {
-  readonly json?: boolean;
   readonly limit: number;
 }
 

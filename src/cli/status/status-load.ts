@@ -7,7 +7,7 @@ import { clipped, table } from '../output/table.ts';
 
 const REQUESTS_SHOWN = 5;
 
-export function slowRequests({ nodes }: ClusterStatus): string[] {
+export function slowRequests({ nodes }: ClusterStatus): string {
   const rows = nodes
     .flatMap(({ name, vitals }) => vitals?.slowRequests.map((one) => ({ ...one, name })) ?? [])
     .sort((a, b) => b.ms - a.ms)
@@ -20,11 +20,8 @@ export function slowRequests({ nodes }: ClusterStatus): string[] {
       new Date(at).toISOString(),
       tableName,
     ]);
-  return rows.length > 0
-    ? [
-        `${table(['slow request', 'ms', 'outcome', 'node', 'at', 'table'], rows)}\nflotilla requests says where their time went`,
-      ]
-    : [];
+  if (rows.length === 0) return '';
+  return `${table(['slow request', 'ms', 'outcome', 'node', 'at', 'table'], rows)}\nflotilla requests says where their time went`;
 }
 
 /** Adds the values of the hot keys, as far as the user may see them. */
@@ -38,7 +35,7 @@ export async function withHotKeys(
   return { ...status, hotKeys: namedHotKeys(status.hotKeys, JSON.parse(answer.text)) };
 }
 
-export function hotKeys({ hotKeys: keys = [] }: Pick<ClusterRequests, 'hotKeys'>): string[] {
+export function hotKeys({ hotKeys: keys = [] }: Pick<ClusterRequests, 'hotKeys'>): string {
   const rows = keys.map(({ table: name, shard, perSecond, segment, key }) => [
     name,
     `${shard}`,
@@ -46,7 +43,6 @@ export function hotKeys({ hotKeys: keys = [] }: Pick<ClusterRequests, 'hotKeys'>
     clipped(keyText(key)) ||
       (segment === undefined ? 'hidden, since you may not scan' : `in Scan segment ${segment}`),
   ]);
-  return rows.length > 0
-    ? [table(['hot key in table', 'shard', 'requests/s', 'partition key'], rows)]
-    : [];
+  if (rows.length === 0) return '';
+  return table(['hot key in table', 'shard', 'requests/s', 'partition key'], rows);
 }

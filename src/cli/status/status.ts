@@ -4,7 +4,7 @@ import type { ClusterStatus, NodeVitals } from '../../cluster/node/index.ts';
 import { isLarge } from '../../cluster/node/portable.ts';
 import { REPLICAS } from '../../state/controller/index.ts';
 import { backfillLines, backupLines } from '../backups/backup-status.ts';
-import type { AdminClient } from '../client/admin-client.ts';
+import type { AdminFlags } from '../client/connection-flags.ts';
 import { hostColumn } from '../output/host-column.ts';
 import { clearScreen, printJson, printPage, styled } from '../output/print.ts';
 import { pluralized, progressText, resizingText } from '../output/progress.ts';
@@ -19,9 +19,7 @@ import {
   zoneAndHostTables,
 } from './status-summary.ts';
 
-export interface StatusOptions {
-  readonly admin: AdminClient;
-  readonly json?: boolean;
+export interface StatusOptions extends AdminFlags {
   readonly watch?: boolean;
   readonly all?: boolean;
   readonly limit?: number;
@@ -55,7 +53,7 @@ export async function status(options: StatusOptions): Promise<void> {
 }
 
 /** Lists all damage that was found. An operator has to look at these disks, even if their replicas have been rebuilt since. */
-function damage({ nodes, groups }: ClusterStatus): string[] {
+function damage({ nodes, groups }: ClusterStatus): string {
   const found = nodes.flatMap(({ name, damage: causes }) =>
     causes.map((cause) => styled('yellow', `${name} has found damage on its disk: ${cause}`)),
   );
@@ -67,12 +65,11 @@ function damage({ nodes, groups }: ClusterStatus): string[] {
   const stopped = groups.flatMap(({ stopped: reasons }) =>
     Object.entries(reasons).map(([node, reason]) => styled('red', `${node}: ${reason}`)),
   );
-  const lines = [...found, ...quarantined, ...stopped];
-  return lines.length > 0 ? [lines.join('\n')] : [];
+  return [...found, ...quarantined, ...stopped].join('\n');
 }
 
 /** Names what `nodes forget` has left for the operator. The sums of a wide table do not show it. */
-function losses({ lostShards = [], recovering }: ClusterStatus): string[] {
+function losses({ lostShards = [], recovering }: ClusterStatus): string {
   const lines = [
     ...(recovering ? ['`nodes forget` has not ended, and the map cannot change'] : []),
     ...lostShards.map(
@@ -80,11 +77,11 @@ function losses({ lostShards = [], recovering }: ClusterStatus): string[] {
         `table ${name} has ${pluralized(shards, 'hole')}, where requests fail: flotilla doctor says what to do`,
     ),
   ];
-  return lines.length > 0 ? [firstLines(lines.map((line) => styled('red', line)).join('\n'))] : [];
+  return firstLines(lines.map((line) => styled('red', line)).join('\n'));
 }
 
 /** Names full disks, unfit nodes, replicas that are behind and groups that change. */
-function troubles({ nodes, groups }: ClusterStatus): string[] {
+function troubles({ nodes, groups }: ClusterStatus): string {
   const full = nodes
     .filter(({ diskFull }) => diskFull)
     .map(({ name }) =>
@@ -105,17 +102,10 @@ function troubles({ nodes, groups }: ClusterStatus): string[] {
     .map(({ id }) =>
       styled('yellow', `group ${id} is changing its members: stop none of its nodes`),
     );
-  const lines = [...full, ...unfit, ...behind, ...changing];
-  return lines.length > 0 ? [lines.join('\n')] : [];
+  return [...full, ...unfit, ...behind, ...changing].join('\n');
 }
 
 /** Reports what is left to copy or to delete, and which background work has failed lately. */
-function background(cluster: ClusterStatus): string[] {
-  const { ofNodes, ofCluster } = backgroundLines(cluster);
-  const lines = [...ofNodes, ...ofCluster];
-  return lines.length > 0 ? [lines.join('\n')] : [];
-}
-
 function backgroundLines(cluster: ClusterStatus) {
   const { nodes, backgroundLimit, leaderZone, resizing } = cluster;
   const progress = nodes.flatMap(({ name, receiving, drain, recordsToDelete }) => [
@@ -155,31 +145,31 @@ function backgroundLines(cluster: ClusterStatus) {
 }
 
 /** Reports how often requests have met transactions. */
-function contention({ nodes }: ClusterStatus): string[] {
+function contention({ nodes }: ClusterStatus): string {
   const sum = (what: 'waits' | 'conflicts') =>
     nodes.reduce((all, { transactions }) => all + (transactions?.[what] ?? 0), 0);
-  return sum('waits') > 0
-    ? [`transactions: ${sum('waits')} waits, ${sum('conflicts')} conflicts`]
-    : [];
+  if (sum('waits') === 0) return '';
+  return `transactions: ${sum('waits')} waits, ${sum('conflicts')} conflicts`;
 }
 
 /** Names the nodes with older builds. The features of the next level are not available before these are upgraded. */
-function oldNodes({ nodes }: ClusterStatus): string[] {
+function oldNodes({ nodes }: ClusterStatus): string {
   const known = nodes.map(({ level }) => level ?? 0);
   const old = nodes.filter(({ level }) => level !== null && level < Math.max(...known));
-  if (old.length === 0) return [];
+  if (old.length === 0) return '';
   const names = old.map(({ name, level }) => `${name} knows level ${level}`).join(', ');
-  return [
-    styled('yellow', `the level of the cluster rises when every node has the new build: ${names}`),
-  ];
+  return styled(
+    'yellow',
+    `the level of the cluster rises when every node has the new build: ${names}`,
+  );
 }
 
 /** Sums up the tables, unless all of them are listed. */
-function summary({ tables, totals, next }: ClusterStatus): string[] {
-  if (!totals || totals.tables === tables.length) return tables.length > 0 ? [] : ['no tables'];
+function summary({ tables, totals, next }: ClusterStatus): string {
+  if (!totals || totals.tables === tables.length) return tables.length > 0 ? '' : 'no tables';
   const { changing, shards, items, bytes } = totals;
   const sums = `${totals.tables} tables in all (${changing} changing), with ${shards} shards, ${items} items and ${bytes} bytes`;
-  return [next === undefined ? sums : `${sums}\nfor the next tables, add --after ${next}`];
+  return next === undefined ? sums : `${sums}\nfor the next tables, add --after ${next}`;
 }
 
 function sizesOf(engine: NodeVitals['engine']): string[] {
@@ -196,24 +186,23 @@ const ALL_ADVICE = 'add --all for every node, group and shard';
 /** Begins with what is wrong, and sums up the rest. */
 function renderLarge(cluster: ClusterStatus): string {
   const { ofCluster, ofNodes } = backgroundLines(cluster);
-  const sections = [ofCluster, ofNodes].flatMap((lines) =>
-    lines.length > 0 ? lines.join('\n') : [],
-  );
-  return [
+  const sections = [
     title(cluster),
-    ...losses(cluster),
+    losses(cluster),
     findingsText(cluster),
-    ...damage(cluster).map(firstLines),
+    firstLines(damage(cluster)),
     groupCounts(cluster),
     ...zoneAndHostTables(cluster),
-    ...contention(cluster),
-    ...slowRequests(cluster),
-    ...hotKeys(cluster),
-    ...sections.map(firstLines),
-    ...(cluster.tables.length > 0 ? [tableSums(cluster.tables)] : []),
-    ...summary(cluster),
+    contention(cluster),
+    slowRequests(cluster),
+    hotKeys(cluster),
+    firstLines(ofCluster.join('\n')),
+    firstLines(ofNodes.join('\n')),
+    cluster.tables.length > 0 ? tableSums(cluster.tables) : '',
+    summary(cluster),
     ALL_ADVICE,
-  ].join('\n\n');
+  ];
+  return sections.filter(Boolean).join('\n\n');
 }
 
 function render(cluster: ClusterStatus): string {
@@ -267,20 +256,22 @@ function render(cluster: ClusterStatus): string {
       ]),
     ),
   );
-  return [
+  const { ofNodes, ofCluster } = backgroundLines(cluster);
+  const sections = [
     title(cluster),
-    ...losses(cluster),
-    ...oldNodes(cluster),
+    losses(cluster),
+    oldNodes(cluster),
     nodes,
     groups,
-    ...contention(cluster),
-    ...slowRequests(cluster),
-    ...hotKeys(cluster),
-    ...background(cluster),
-    ...troubles(cluster),
-    ...damage(cluster),
-    ...(narrow.length > 0 ? [shards] : []),
-    ...(wide.length > 0 ? [`${tableSums(wide)}\n${ALL_ADVICE}`] : []),
-    ...summary(cluster),
-  ].join('\n\n');
+    contention(cluster),
+    slowRequests(cluster),
+    hotKeys(cluster),
+    [...ofNodes, ...ofCluster].join('\n'),
+    troubles(cluster),
+    damage(cluster),
+    narrow.length > 0 ? shards : '',
+    wide.length > 0 ? `${tableSums(wide)}\n${ALL_ADVICE}` : '',
+    summary(cluster),
+  ];
+  return sections.filter(Boolean).join('\n\n');
 }

@@ -28,10 +28,7 @@ export function addUsage(program: CommandWithExample): void {
 }
 
 /** `flotilla usage`: sums up the metrics of all nodes. The exit code is 1 if those of a node are missing. */
-async function usage({
-  admin,
-  json,
-}: ConnectionFlags & { readonly json?: boolean }): Promise<void> {
+async function usage({ admin, json }: ConnectionFlags): Promise<void> {
   const { status, text } = await admin.ask('/_flotilla/profiles');
   if (status !== 200) fail(`${admin.endpoint} answers ${status}: ${text.trim()}`);
   const { nodes }: ClusterProfiles = JSON.parse(text);

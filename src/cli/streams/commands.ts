@@ -1,5 +1,13 @@
 import { type Command, InvalidArgumentError, Option } from 'commander';
-import { duration, lazily, names, pause, timeOr, wholeNumber } from '../options/arguments.ts';
+import {
+  duration,
+  lazily,
+  names,
+  pause,
+  repeated,
+  timeOr,
+  wholeNumber,
+} from '../options/arguments.ts';
 import type { CommandWithExample } from '../options/help.ts';
 import { addSessionFlags, FUNCTION_URLS, PARAMETERS, STACK } from '../tables/commands.ts';
 import { addApiFlags } from '../transfer/endpoint-flags.ts';
@@ -106,12 +114,12 @@ function addReaderFlags<C extends Command>(command: C, from: string): C {
     .option(
       '--filter <json>',
       "only records that match this pattern of Lambda's; may be repeated",
-      appendValue,
+      repeated(String),
     )
     .option(
       '--filter-file <file>',
       'the same from a file with patterns or FilterCriteria in JSON',
-      appendValue,
+      repeated(String),
     );
 }
 
@@ -135,8 +143,4 @@ function withMaximum(
     if (ms > maxMs) throw new InvalidArgumentError(`It must be at most ${maxText}.`);
     return ms;
   };
-}
-
-function appendValue(text: string, before: readonly string[] = []): string[] {
-  return [...before, text];
 }

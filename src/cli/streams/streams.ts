@@ -19,7 +19,7 @@ import {
 import type { ConnectionFlags } from '../client/connection-flags.ts';
 import { credentialsOf } from '../client/credentials.ts';
 import { readJsonText, readText } from '../options/user-files.ts';
-import { fail, notice } from '../output/fail.ts';
+import { fail, notice, orFail } from '../output/fail.ts';
 import { printData } from '../output/print.ts';
 import type { StackFlags } from './stack-trigger.ts';
 
@@ -158,11 +158,7 @@ async function readingOptions(
 function filtersIn(file: string): (object | string)[] {
   const patterns = patternsIn(JSON.parse(readJsonText(file)));
   if (patterns.length === 0) fail(`${file} has no pattern`);
-  try {
-    compileFilters(patterns);
-  } catch (error) {
-    fail(`${file}: ${(error as Error).message}`);
-  }
+  orFail(() => compileFilters(patterns), `${file}: `);
   return patterns;
 }
 
@@ -208,11 +204,7 @@ function destinationAt(place: string | undefined): TriggerOptions['onFailure'] {
   }
   // The file has the contents of items.
   const options = { mode: 0o600, flush: true };
-  try {
-    appendFileSync(place, '', options);
-  } catch (error) {
-    fail(`cannot write ${place}: ${(error as Error).message}`);
-  }
+  orFail(() => appendFileSync(place, '', options), `cannot write ${place}: `);
   // A long line is written in pieces, which must not mix with those of another shard.
   let last: Promise<unknown> = Promise.resolve();
   return (failure) => {

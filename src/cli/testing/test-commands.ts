@@ -4,15 +4,13 @@ import type { CommandAnswer } from '../../server/http/index.ts';
 import type { TestReport } from '../../server/testing/index.ts';
 import { discardedText } from '../../server/testing/portable.ts';
 import { tryParseJson } from '../../tools/client/portable.ts';
-import type { AdminClient } from '../client/admin-client.ts';
-import { addConnectionFlags } from '../client/connection-flags.ts';
+import { type AdminFlags, addConnectionFlags } from '../client/connection-flags.ts';
 import { wholeNumber } from '../options/arguments.ts';
 import type { CommandWithExample } from '../options/help.ts';
 import { fail } from '../output/fail.ts';
 import { print, printError, printJson } from '../output/print.ts';
 
-interface TestFlags {
-  readonly admin: AdminClient;
+interface TestFlags extends AdminFlags {
   readonly key?: string;
   readonly region?: string;
 }
@@ -118,7 +116,7 @@ export function addTestCommands(program: CommandWithExample): void {
     .action(show);
 }
 
-async function show(options: TestFlags & { readonly json?: boolean }): Promise<void> {
+async function show(options: TestFlags): Promise<void> {
   const { faults, aheadMs, requests, droppedRequests } = await run(options);
   if (options.json) return printJson({ faults, aheadMs, requests, droppedRequests });
   if (faults.length === 0) print('there are no faults');

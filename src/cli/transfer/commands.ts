@@ -1,7 +1,7 @@
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import type { ColumnType } from '../../tools/formats/index.ts';
 import { SAFEGUARDS, type Safeguard } from '../../tools/transfer/portable.ts';
-import { duration, endpoint, lazily, timeOr, wholeNumber } from '../options/arguments.ts';
+import { durationOption, endpoint, lazily, timeOr, wholeNumber } from '../options/arguments.ts';
 import type { CommandWithExample } from '../options/help.ts';
 import { addApiFlags, addClusterOrAwsFlags } from './endpoint-flags.ts';
 import { addFilterFlags } from './filter-flags.ts';
@@ -212,12 +212,11 @@ function common(command: Command): Command {
 }
 
 export function patienceOption(): Option {
-  return new Option(
+  return durationOption(
     '--patience <duration>',
     'how long a request is repeated while an endpoint is away or throttles it',
-  )
-    .argParser(duration)
-    .default(duration('5m'), '5m');
+    '5m',
+  );
 }
 
 function withText<Time>(parse: (text: string) => Time): (text: string) => GivenTime<Time> {

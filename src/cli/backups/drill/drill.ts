@@ -16,7 +16,7 @@ import { EncryptedStore, OverlayStore } from '../../../platform/object-store/ind
 import { prepareRuntime } from '../../../platform/system/index.ts';
 import { StartError, storeInMemory } from '../../../server/startup/index.ts';
 import { ALL_HASHES } from '../../../state/item/index.ts';
-import { fail } from '../../output/fail.ts';
+import { fail, orFail } from '../../output/fail.ts';
 import { print } from '../../output/print.ts';
 import { timeText as durationText, pluralized } from '../../output/progress.ts';
 import { openForReading, type ReaderFlags } from '../store-reader.ts';
@@ -71,15 +71,12 @@ export async function drill(options: DrillOptions): Promise<void> {
 
 /** It holds unencrypted items, so only its owner may read it, and it is deleted however the process exits, except by SIGKILL. */
 function scratchDirectory(parent: string): string {
-  try {
-    const directory = mkdtempSync(join(parent, 'flotilla-drill-'));
-    process.on('exit', () => rmSync(directory, { recursive: true, force: true, maxRetries: 3 }));
-    for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'])
-      process.on(signal, () => fail(`the drill was ended by ${signal}`));
-    return directory;
-  } catch (error) {
-    return fail(`the scratch directory cannot be made: ${(error as Error).message}`);
-  }
+  const make = () => mkdtempSync(join(parent, 'flotilla-drill-'));
+  const directory = orFail(make, 'the scratch directory cannot be made: ');
+  process.on('exit', () => rmSync(directory, { recursive: true, force: true, maxRetries: 3 }));
+  for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'])
+    process.on(signal, () => fail(`the drill was ended by ${signal}`));
+  return directory;
 }
 
 function reasonOf(error: unknown): string {

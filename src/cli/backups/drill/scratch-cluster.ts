@@ -33,14 +33,7 @@ export class ScratchCluster {
 
   private constructor(server: Server) {
     this.#server = server;
-    this.#api = localClient(async (target, text, invocationId) => {
-      const { status, body } = await server.handle({
-        target,
-        body: Buffer.from(text),
-        invocationId,
-      });
-      return { status, text: Buffer.from(body).toString() };
-    });
+    this.#api = localClient(server.send);
   }
 
   /** `files` has the node's data and its master key. */

@@ -5,7 +5,7 @@ import { fileURLToPath } from 'node:url';
 import { type CallMessage, type Endpoint, soleEndpoint } from '../../../base/workers/index.ts';
 import type { Metric } from '../../../server/http/index.ts';
 import type { ServerState } from '../../../server/startup/index.ts';
-import { pause } from '../../../tools/client/index.ts';
+import { within } from '../../../tools/client/index.ts';
 import type { NodeSettings } from '../start-options.ts';
 import type {
   FromProcess,
@@ -130,9 +130,6 @@ export class Child {
   /** Resolves with undefined if the process does not respond in time. */
   async measure(): Promise<readonly Metric[] | undefined> {
     if (this.rank <= 1) return undefined;
-    const answered = new AbortController();
-    const metrics = this.calls.call('measure').catch(() => undefined);
-    const late = pause(MEASURE_MS_MAX, answered.signal);
-    return (await Promise.race([metrics, late]).finally(() => answered.abort())) ?? undefined;
+    return within(MEASURE_MS_MAX, this.calls.call('measure')).catch(() => undefined);
   }
 }

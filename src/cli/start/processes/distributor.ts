@@ -1,3 +1,4 @@
+import { once } from 'node:events';
 import { createServer, type Server, type Socket } from 'node:net';
 import { Fence } from '../../../cluster/router/index.ts';
 import { splitAddress } from '../../../platform/system/index.ts';
@@ -72,14 +73,10 @@ export class Distributor {
   }
 
   /** Resolves with the port that was taken. Later errors go to `onError`, and the listener keeps running. */
-  listen(address: string, onError: (error: Error) => void): Promise<number> {
-    const server = this.#server;
-    return new Promise((resolve, reject) => {
-      server.once('error', reject).listen({ ...splitAddress(address), backlog: BACKLOG }, () => {
-        server.off('error', reject).on('error', onError);
-        resolve((server.address() as { port: number }).port);
-      });
-    });
+  async listen(address: string, onError: (error: Error) => void): Promise<number> {
+    await once(this.#server.listen({ ...splitAddress(address), backlog: BACKLOG }), 'listening');
+    this.#server.on('error', onError);
+    return (this.#server.address() as { port: number }).port;
   }
 
   /** No process will be started any more. The port closes when the last one withdraws. */
