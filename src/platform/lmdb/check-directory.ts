@@ -27,7 +27,7 @@ export async function checkDirectory(
   const earlier = readDamageNote(directory);
   if (earlier !== undefined) throw new DamagedFileError(earlier);
   const path = join(directory, DATA_FILE);
-  const file = await openFile(path);
+  await using file = await openFile(path);
   if (!file) return;
   try {
     const head = await readHead(file);
@@ -52,8 +52,6 @@ export async function checkDirectory(
   } catch (error) {
     if (!(error instanceof DamagedFileError)) throw error;
     throw new DamagedFileError(`${path} is damaged: ${error.message}`);
-  } finally {
-    await file.close();
   }
 }
 
@@ -74,13 +72,9 @@ export function beginUse(directory: string): Promise<void> {
 
 /** Must be called when the environment is closed. If this fails, the next start counts an unclean exit. */
 export async function endCleanly(directory: string): Promise<void> {
-  const file = await openFile(join(directory, DATA_FILE));
+  await using file = await openFile(join(directory, DATA_FILE));
   if (!file) return;
-  try {
-    const head = await readHead(file);
-    const { size } = await file.stat();
-    if (head) await writeCleanEnd(directory, { transaction: head.transaction, bytes: size });
-  } finally {
-    await file.close();
-  }
+  const head = await readHead(file);
+  const { size } = await file.stat();
+  if (head) await writeCleanEnd(directory, { transaction: head.transaction, bytes: size });
 }

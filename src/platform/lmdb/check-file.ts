@@ -21,7 +21,7 @@ export class DamagedFileError extends Error {
 export type OpenFile = Pick<FileHandle, 'read' | 'stat' | 'truncate' | 'close'>;
 
 /** Opens the file. Returns undefined if it does not exist. Rejects for any other error. */
-export async function openFile(path: string): Promise<OpenFile | undefined> {
+export async function openFile(path: string): Promise<FileHandle | undefined> {
   try {
     return await open(path, 'r+');
   } catch (error) {

@@ -1,4 +1,4 @@
-import { closeSync, fsyncSync, openSync, writeSync } from 'node:fs';
+import { writeFileSync } from 'node:fs';
 import { rename, rm } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { readIfThere, syncDirectory } from '../system/index.ts';
@@ -17,13 +17,7 @@ export function readDamageNote(directory: string): string | undefined {
 /** Writes the note synchronously, since the process may be about to exit. An earlier note is kept. */
 export function writeDamageNote(directory: string, text: string): void {
   try {
-    const file = openSync(join(directory, NAME), 'wx', 0o600);
-    try {
-      writeSync(file, text);
-      fsyncSync(file);
-    } finally {
-      closeSync(file);
-    }
+    writeFileSync(join(directory, NAME), text, { flag: 'wx', mode: 0o600, flush: true });
   } catch {
     // There is a note already, or there is no space for one. In the second case, the damage is found again after the start.
   }

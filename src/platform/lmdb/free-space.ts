@@ -1,4 +1,4 @@
-import { open, rm, statfs } from 'node:fs/promises';
+import { rm, statfs, writeFile } from 'node:fs/promises';
 import { constants } from 'node:os';
 import { join } from 'node:path';
 
@@ -20,13 +20,7 @@ export async function isFull(code: number | undefined, directory: string): Promi
   // A quota can be used up although the file system has free space.
   const path = join(directory, TRIAL_FILE);
   try {
-    const file = await open(path, 'w', 0o600);
-    try {
-      await file.writeFile(new Uint8Array(TRIAL_BYTES));
-      await file.sync();
-    } finally {
-      await file.close();
-    }
+    await writeFile(path, new Uint8Array(TRIAL_BYTES), { mode: 0o600, flush: true });
     return false;
   } catch (error) {
     return ['ENOSPC', 'EDQUOT'].includes((error as NodeJS.ErrnoException).code ?? '');

@@ -42,13 +42,13 @@ export async function writeScrubRecord(
   const hex = Buffer.from(position).toString('hex');
   const text = `${uncleanExits}\n${createdAt}\n${completedAt ?? ''}\n${hex}\n`.padEnd(FILE_BYTES);
   try {
-    const file = await open(join(directory, NAME), constants.O_WRONLY | constants.O_CREAT, 0o600);
-    try {
-      await file.writeFile(text);
-      if (sync) await file.datasync();
-    } finally {
-      await file.close();
-    }
+    await using file = await open(
+      join(directory, NAME),
+      constants.O_WRONLY | constants.O_CREAT,
+      0o600,
+    );
+    await file.writeFile(text);
+    if (sync) await file.datasync();
     return true;
   } catch {
     return false;

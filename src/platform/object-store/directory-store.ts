@@ -10,6 +10,7 @@ import {
   rmdir,
   stat,
   unlink,
+  writeFile,
 } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import { Semaphore } from '../../base/budgets/index.ts';
@@ -41,13 +42,7 @@ export class DirectoryStore implements BackupStore {
       // It has the same owner as the file, so that it is deleted with it if it is left behind.
       const temporary = join(dirname(path), `${basename(path)}.${randomUUID()}.tmp`);
       try {
-        const file = await open(temporary, 'wx', 0o600);
-        try {
-          await file.writeFile(bytes);
-          await file.sync();
-        } finally {
-          await file.close();
-        }
+        await writeFile(temporary, bytes, { flag: 'wx', mode: 0o600, flush: true });
         await rename(temporary, path);
       } catch (error) {
         await unlink(temporary).catch(() => {});
@@ -108,14 +103,11 @@ export class DirectoryStore implements BackupStore {
       if (!(await this.#enter(dirname(name), false))) return;
       await unlink(path).catch(unlessMissing);
       // As in S3, a folder exists only through its files.
-      for (let folder = dirname(name); folder.includes('/'); folder = dirname(folder)) {
-        if (
-          !(await rmdir(join(this.location, folder)).then(
-            () => true,
-            () => false,
-          ))
-        )
-          break;
+      try {
+        for (let folder = dirname(name); folder.includes('/'); folder = dirname(folder))
+          await rmdir(join(this.location, folder));
+      } catch {
+        // This folder has other files, and so have those above it.
       }
     });
   }
@@ -138,15 +130,9 @@ export class DirectoryStore implements BackupStore {
     return this.#call('reading', name, async (path) => {
       if (!(await this.#enter(dirname(name), false))) return undefined;
       // Without O_NONBLOCK, a pipe in the place of the file would never open.
-      const file = await open(
-        path,
-        constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK,
-      ).catch(unlessMissing);
-      try {
-        return file && (await read(file));
-      } finally {
-        await file?.close();
-      }
+      const flags = constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK;
+      await using file = await open(path, flags).catch(unlessMissing);
+      return file && (await read(file));
     });
   }
 

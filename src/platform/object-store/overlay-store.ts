@@ -30,8 +30,7 @@ export class OverlayStore implements BackupStore {
   }
 
   async *list(folder: string): AsyncIterable<string> {
-    const written = new Set<string>();
-    for await (const name of this.#upper.list(folder)) written.add(name);
+    const written = new Set(await Array.fromAsync(this.#upper.list(folder)));
     yield* written;
     for await (const name of this.#lower.list(folder)) if (!written.has(name)) yield name;
   }

@@ -40,7 +40,7 @@ export class DirectoryLockedError extends Error {
   }
 }
 
-interface Lock {
+export interface DirectoryLock {
   release(): Promise<void>;
 }
 
@@ -52,7 +52,7 @@ const PATH_BYTES_MAX = process.platform === 'linux' ? 107 : 103;
 const NOT_SUPPORTED = ['EPERM', 'EACCES', 'ENOTSUP', 'EOPNOTSUPP', 'ENOSYS', 'EINVAL'];
 
 /** Takes the lock. Resolves with undefined if the file system does not support sockets. Rejects with {@link DirectoryLockedError}. */
-export async function lockWithin(directory: string): Promise<Lock | undefined> {
+export async function lockWithin(directory: string): Promise<DirectoryLock | undefined> {
   const place = join(directory, NAME);
   mkdirSync(place, { recursive: true, mode: 0o700 });
   const folder = new LockFolder(directory, place);
@@ -91,7 +91,7 @@ class LockFolder {
   }
 
   /** Tries to take the lock. Returns undefined if another process interfered, so that the caller must try again. */
-  async attempt(): Promise<Lock | undefined> {
+  async attempt(): Promise<DirectoryLock | undefined> {
     const name = randomBytes(6).toString('hex');
     const server = await this.#withPath(name, listen);
     const release = async () => {

@@ -1,9 +1,5 @@
 import { statSync } from 'node:fs';
-import { DirectoryLockedError, listen, lockWithin } from './lock-within.ts';
-
-export interface DirectoryLock {
-  release(): Promise<void>;
-}
+import { type DirectoryLock, DirectoryLockedError, listen, lockWithin } from './lock-within.ts';
 
 /**
  * Lets only this process use a data directory until it releases the lock or exits. Rejects with {@link DirectoryLockedError}.

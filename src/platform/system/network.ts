@@ -1,3 +1,4 @@
+import { once } from 'node:events';
 import net from 'node:net';
 import { hostIn } from '../../base/addresses/index.ts';
 import type { Connection, ConnectionHandler, Listener, Network } from '../../base/ports/index.ts';
@@ -32,29 +33,27 @@ export const nodeNetwork: Network = {
 };
 
 /** Gives each incoming socket to `take`, paused. All of them are closed with the listener. */
-export function listenOn(address: string, take: (socket: net.Socket) => void): Promise<Listener> {
+export async function listenOn(
+  address: string,
+  take: (socket: net.Socket) => void,
+): Promise<Listener> {
   const { host, port } = splitAddress(address);
-  return new Promise((resolve, reject) => {
-    const sockets = new Set<net.Socket>();
-    const server = net.createServer({ noDelay: true, pauseOnConnect: true }, (socket) => {
-      sockets.add(socket);
-      socket.on('close', () => sockets.delete(socket));
-      take(socket);
-    });
-    server.once('error', reject);
-    server.listen(port, host, () => {
-      server.off('error', reject);
-      const bound = server.address() as net.AddressInfo;
-      resolve({
-        address: `${host}:${bound.port}`,
-        close: () =>
-          new Promise((closed) => {
-            server.close(() => closed());
-            for (const socket of sockets) socket.destroy();
-          }),
-      });
-    });
+  const sockets = new Set<net.Socket>();
+  const server = net.createServer({ noDelay: true, pauseOnConnect: true }, (socket) => {
+    sockets.add(socket);
+    socket.on('close', () => sockets.delete(socket));
+    take(socket);
   });
+  await once(server.listen(port, host), 'listening');
+  const bound = server.address() as net.AddressInfo;
+  return {
+    address: `${host}:${bound.port}`,
+    close: () =>
+      new Promise((closed) => {
+        server.close(() => closed());
+        for (const socket of sockets) socket.destroy();
+      }),
+  };
 }
 
 /** Begins to read from an incoming socket. */

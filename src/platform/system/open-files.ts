@@ -1,17 +1,12 @@
-import { readFileSync } from 'node:fs';
 import { readdir } from 'node:fs/promises';
+import { readSystemFile } from './resources.ts';
 
 /**
  * Returns how many files and connections this process may have open at the same time. Returns Infinity if there is no limit or the
  * system does not report it. Only Linux does. Node.js has already raised the soft limit to the hard one.
  */
 export function openFilesMax(): number {
-  let limits: string;
-  try {
-    limits = readFileSync('/proc/self/limits', 'utf8');
-  } catch {
-    return Number.POSITIVE_INFINITY;
-  }
+  const limits = readSystemFile('/proc/self/limits') ?? '';
   const soft = Number(/^Max open files\s+(\d+)/m.exec(limits)?.[1]);
   return soft > 0 ? soft : Number.POSITIVE_INFINITY;
 }

@@ -1,4 +1,4 @@
-import { readFileSync } from 'node:fs';
+import { readSystemFile } from './resources.ts';
 
 /** The processor time that all threads of this process have used, in milliseconds. */
 export function processorMs(): number {
@@ -16,13 +16,8 @@ export function anonymousMemoryBytes(children: readonly number[] = []): number {
 }
 
 function anonymousBytesOf(pid: number | 'self'): number | undefined {
-  try {
-    const kibibytes = /^RssAnon:\s+(\d+)/m.exec(readFileSync(`/proc/${pid}/status`, 'utf8'))?.[1];
-    if (kibibytes !== undefined) return 1024 * Number(kibibytes);
-  } catch {
-    // The system has no such file, or the process has no file descriptor left.
-  }
-  return undefined;
+  const kibibytes = /^RssAnon:\s+(\d+)/m.exec(readSystemFile(`/proc/${pid}/status`) ?? '')?.[1];
+  return kibibytes === undefined ? undefined : 1024 * Number(kibibytes);
 }
 
 /** On Linux, the resident memory is read from a file. If no file descriptor is left, this returns the peak value instead. */

@@ -15,7 +15,7 @@ type ReadFile = (path: string) => string | undefined;
 export function availableResources(): Resources {
   return withinControlGroups(
     { cores: availableParallelism(), memoryBytes: totalmem() },
-    readIfThere,
+    readSystemFile,
   );
 }
 
@@ -92,7 +92,8 @@ function unescaped(field: string): string {
   return field.replace(/\\([0-7]{3})/g, (_, code) => String.fromCharCode(Number.parseInt(code, 8)));
 }
 
-function readIfThere(path: string): string | undefined {
+/** Undefined if the system has no such file, or the process has no file descriptor left. */
+export function readSystemFile(path: string): string | undefined {
   try {
     return readFileSync(path, 'utf8');
   } catch {

@@ -99,14 +99,12 @@ export class TlsAcceptor {
   #server(): tls.Server {
     const { credentials, isMutual } = this.#options;
     const { identity } = credentials;
-    let server = this.#servers.get(identity);
-    if (server === undefined) {
-      server = tls.createServer({ ...identity.options, ...(isMutual ? MUTUAL : {}) });
+    return this.#servers.getOrInsertComputed(identity, () => {
+      const server = tls.createServer({ ...identity.options, ...(isMutual ? MUTUAL : {}) });
       server.on('secureConnection', (socket) => this.#secured(socket));
       server.on('tlsClientError', (_, socket) => socket.destroy());
-      this.#servers.set(identity, server);
-    }
-    return server;
+      return server;
+    });
   }
 
   #secured(socket: tls.TLSSocket): void {
