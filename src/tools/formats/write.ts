@@ -82,20 +82,10 @@ function layoutOf(options: WriteOptions): Layout {
         if (value.type === 'S') return protect(value.value);
         return value.type === 'B' ? protect(encodeBase64(value.value)) : valueText(value, PLAIN);
       };
+      const row = (cells: string[]) => csvLine(cells, delimiter, isVerbatim);
       return {
-        head:
-          (isVerbatim ? '' : '\ufeff') +
-          csvLine(
-            columns.map((name) => protect(name)),
-            delimiter,
-            isVerbatim,
-          ),
-        textOf: (item) =>
-          csvLine(
-            columns.map((name) => cellOf(item.get(name))),
-            delimiter,
-            isVerbatim,
-          ),
+        head: (isVerbatim ? '' : '\ufeff') + row(columns.map((name) => protect(name))),
+        textOf: (item) => row(columns.map((name) => cellOf(item.get(name)))),
       };
     }
   }

@@ -203,10 +203,7 @@ class Reader {
       throw new Error(`the trigger ${id} cannot run: add its table ${table} with --tables`);
     else if (input && !input['StreamSpecification'])
       throw new Error(`the table ${table} has no StreamSpecification with a StreamViewType`);
-    else {
-      const others = this.#sources.get(functionId) ?? [];
-      this.#sources.set(functionId, [...others, { id, table, properties }]);
-    }
+    else this.#sources.getOrInsert(functionId, []).push({ id, table, properties });
   }
 
   /** Whether a mapping is on, and its function is among those that are to run. */

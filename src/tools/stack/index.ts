@@ -8,5 +8,5 @@
  *
  * `declare.ts` reads the template, and `running-function.ts` runs one function with its triggers.
  */
-export { type DeclaredFunction, declareFunctions } from './declare.ts';
+export { declareFunctions } from './declare.ts';
 export { Stack } from './stack.ts';

@@ -1,6 +1,6 @@
 import type { TriggerOptions } from '../../public-types.ts';
 import { membersOf, objectsOf } from '../formats/index.ts';
-import { errorAt, unknown } from '../tables/index.ts';
+import { readAt, unknown } from '../tables/index.ts';
 import { compileFilters } from '../triggers/index.ts';
 import type { Properties } from './properties.ts';
 
@@ -50,10 +50,6 @@ function filtersOf(criteria: unknown): string[] {
   );
   if (!Array.isArray(Filters) || patterns.length < Filters.length)
     throw new Error('FilterCriteria must have a list of Filters, each with a Pattern as JSON text');
-  try {
-    compileFilters(patterns);
-  } catch (error) {
-    throw errorAt('FilterCriteria', error);
-  }
+  readAt('FilterCriteria', () => compileFilters(patterns));
   return patterns;
 }

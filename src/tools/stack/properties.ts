@@ -1,5 +1,5 @@
 import type { Members } from '../formats/index.ts';
-import { booleanOf, errorAt, type Ignored, type Intrinsics } from '../tables/index.ts';
+import { booleanOf, type Ignored, type Intrinsics, readAt } from '../tables/index.ts';
 
 /** The properties of a function or a trigger. Each is evaluated only when it is asked for, and the others can be listed. */
 export class Properties {
@@ -20,11 +20,7 @@ export class Properties {
   }
 
   value(name: string): unknown {
-    try {
-      return this.#intrinsics.evaluate(this.raw(name)) ?? undefined;
-    } catch (error) {
-      throw errorAt(name, error);
-    }
+    return readAt(name, () => this.#intrinsics.evaluate(this.raw(name))) ?? undefined;
   }
 
   text(name: string): string | undefined {

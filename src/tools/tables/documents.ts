@@ -3,7 +3,7 @@ import { UNDECODABLE } from '../../base/bytes/index.ts';
 import { nearestTo } from '../../base/options/index.ts';
 import { checkDecoded, checkJson, readUserFile } from '../../platform/system/index.ts';
 import { exactJson } from '../formats/index.ts';
-import { errorAt } from './error-at.ts';
+import { readAt } from './error-at.ts';
 import { Expansion } from './expansion.ts';
 import { booleanText, TABLE_TYPE, UNRESOLVED } from './intrinsics.ts';
 import { keepDigits } from './yaml-numbers.ts';
@@ -40,11 +40,7 @@ export async function readDocuments(
   const isJson = !/\.ya?ml$/i.test(file) && (/\.json$/i.test(file) || /^\s*[[{]/.test(text));
   if (!isJson) return readYaml(file, text, schema, ofItems?.warn);
   checkJson(file, text);
-  try {
-    return [ofItems ? exactJson(text) : JSON.parse(text)];
-  } catch (error) {
-    throw errorAt(file, error);
-  }
+  return [readAt(file, () => (ofItems ? exactJson(text) : JSON.parse(text)))];
 }
 
 async function readYaml(
@@ -96,11 +92,7 @@ async function readYaml(
   };
   const known = SHORT_TAGS.map(([tag]) => tag);
   const values = documents.map((document): unknown => {
-    try {
-      sizeOf(document.contents);
-    } catch (error) {
-      throw errorAt(file, error);
-    }
+    readAt(file, () => sizeOf(document.contents));
     try {
       // CloudFormation takes the last of two equal keys, and turns the Booleans of YAML 1.1 into "true" and "false".
       const isTemplate = schema === 'failsafe' && document.has('Resources');

@@ -12,3 +12,12 @@ export function failingAt(place: string): (error: unknown) => never {
     throw errorAt(place, error);
   };
 }
+
+/** Returns the result of `read`, or throws with the place before the message. */
+export function readAt<T>(place: string, read: () => T): T {
+  try {
+    return read();
+  } catch (error) {
+    throw errorAt(place, error);
+  }
+}

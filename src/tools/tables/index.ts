@@ -24,7 +24,7 @@ export { type DeclaredTable, declareTables, parametersOf, readTemplate } from '.
 export { booleanOf } from './definition.ts';
 export { deploymentOf, type Exports, exportsOn } from './deployment.ts';
 export { readDocuments } from './documents.ts';
-export { errorAt } from './error-at.ts';
+export { errorAt, readAt } from './error-at.ts';
 export { Ignored } from './ignored.ts';
 export { type Attributes, IMPORT, Intrinsics, TABLE_TYPE, UNRESOLVED } from './intrinsics.ts';
 export { readSeedItems } from './items.ts';

@@ -155,10 +155,7 @@ export class Variables {
   }
 
   #file(name: string): Promise<unknown> {
-    const file = resolve(this.#directory, name);
-    const content = this.#files.get(file) ?? contentOf(file);
-    this.#files.set(file, content);
-    return content;
+    return this.#files.getOrInsertComputed(resolve(this.#directory, name), contentOf);
   }
 }
 

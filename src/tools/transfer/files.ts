@@ -1,5 +1,5 @@
 import { randomUUID } from 'node:crypto';
-import { type FileHandle, open, readFile, rename, unlink } from 'node:fs/promises';
+import { type FileHandle, open, readFile, rename, unlink, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { systemErrorCode } from '../../platform/system/index.ts';
@@ -41,13 +41,7 @@ export async function readExactly(
 /** After a crash, the file has the old text or the new one. */
 export function replaceFile(path: string, text: string): Promise<void> {
   const replace = async () => {
-    const file = await open(`${path}.new`, 'w', PRIVATE);
-    try {
-      await file.writeFile(text);
-      await file.sync();
-    } finally {
-      await file.close();
-    }
+    await writeFile(`${path}.new`, text, { mode: PRIVATE, flush: true });
     await rename(`${path}.new`, path);
   };
   return withPathInError(path, replace());

@@ -138,13 +138,8 @@ function matchLeaves(test: Test, leaves: readonly unknown[]): Match {
 function matchMembers(rule: Rule, objects: readonly Members[]): Match {
   let all: Match = 'absent';
   for (const [name, inner] of rule.members) {
-    all = both(
-      all,
-      match(
-        inner,
-        objects.flatMap((object) => valuesAt(object, name)),
-      ),
-    );
+    const values = objects.flatMap((object) => valuesAt(object, name));
+    all = both(all, match(inner, values));
     if (all === 'no') break;
   }
   return all;

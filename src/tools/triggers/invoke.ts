@@ -44,9 +44,8 @@ export interface Runtime {
 export class Invocation {
   readonly outcome: Promise<unknown>;
   readonly #runtime: Runtime;
-  readonly #work = new PendingWork((error) => this.#reject(error));
-  #resolve: (result: unknown) => void = () => {};
-  #reject: (error: unknown) => void = () => {};
+  readonly #work = new PendingWork((error) => this.#settled.reject(error));
+  readonly #settled = Promise.withResolvers<unknown>();
   readonly #began = performance.now();
   readonly #ignoresAnswers: boolean;
   /** The function behind the callback and the context's methods. */
@@ -59,9 +58,7 @@ export class Invocation {
 
   constructor(handler: Handler, event: StreamEvent, runtime: Runtime) {
     this.#runtime = runtime;
-    this.outcome = new Promise((resolve, reject) => {
-      [this.#resolve, this.#reject] = [resolve, reject];
-    }).finally(() => this.close());
+    this.outcome = this.#settled.promise.finally(() => this.close());
     const returned = this.#call(handler, event);
     const isPromise = typeof Object(returned).then === 'function';
     this.#ignoresAnswers = !isPromise && ignoresArguments(handler, 1);
@@ -94,7 +91,7 @@ export class Invocation {
 
   /** Nothing is left to wait for. */
   end(): void {
-    this.#resolve(this.#result);
+    this.#settled.resolve(this.#result);
   }
 
   /** Stops watching the handler's work. */
@@ -125,7 +122,7 @@ export class Invocation {
     if (this.#answeredAt !== undefined) return;
     this.#answeredAt = performance.now();
     this.#result = result;
-    if (error !== undefined && error !== null) this.#reject(error);
+    if (error !== undefined && error !== null) this.#settled.reject(error);
     else if (waits) this.#watch();
     else this.end();
   }

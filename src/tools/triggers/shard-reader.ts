@@ -129,18 +129,14 @@ export class ShardReader {
 
   async #newIterator(): Promise<string> {
     const { position } = this;
-    const { ShardIterator } = await iteratorAt(
-      this.#client,
-      this.#shard,
-      iteratorParameters(position),
-    );
+    const iterator = await iteratorFor(this.#client, this.#shard, position);
     if (position.kind === 'since') this.#since = position.time;
     // Such a position names no record, so that the service does not refuse it.
     if ('time' in position && isBeyondRetention(position.time)) {
       this.#hasSkipped = true;
       this.position = oldestNow();
     }
-    return ShardIterator;
+    return iterator;
   }
 
   #notePage(at: number, last: ApiRecord | undefined): void {
@@ -215,12 +211,8 @@ export async function isExactStream(
   const shardId = shards.at(-1)?.ShardId;
   if (shardId === undefined) return undefined;
   try {
-    const { ShardIterator } = await iteratorAt(
-      client,
-      { streamArn, shardId },
-      iteratorParameters(oldestNow()),
-    );
-    return sequenceIn(ShardIterator) !== undefined;
+    const iterator = await iteratorFor(client, { streamArn, shardId }, oldestNow());
+    return sequenceIn(iterator) !== undefined;
   } catch (error) {
     if (isRefusal(error, 'ResourceNotFound', 'TrimmedDataAccess')) return undefined;
     throw error;
@@ -245,8 +237,8 @@ export async function nextRecord(
 ): Promise<{ readonly time?: number | undefined; readonly isTrimmed: boolean }> {
   if (position.kind === 'end') return { isTrimmed: false };
   try {
-    const { ShardIterator } = await iteratorAt(client, shard, iteratorParameters(position));
-    const [record] = (await pageAt(client, ShardIterator, 1)).records;
+    const iterator = await iteratorFor(client, shard, position);
+    const [record] = (await pageAt(client, iterator, 1)).records;
     return { time: record && timeOf(record), isTrimmed: false };
   } catch (error) {
     if (isRefusal(error, 'TrimmedDataAccess') && position.kind !== 'oldest')
@@ -265,6 +257,10 @@ function sequenceIn(iterator: string): string | undefined {
 function positionOf(iterator: string): Position | undefined {
   const sequence = sequenceIn(iterator);
   return sequence ? { kind: 'after', sequence } : undefined;
+}
+
+async function iteratorFor(client: ApiClient, shard: ShardOfStream, position: Position) {
+  return (await iteratorAt(client, shard, iteratorParameters(position))).ShardIterator;
 }
 
 function iteratorParameters(position: Position): object {
@@ -288,11 +284,7 @@ async function wasTrimmed(
 ): Promise<boolean> {
   try {
     // Either call may be the one that is refused.
-    await pageAt(
-      client,
-      (await iteratorAt(client, shard, iteratorParameters(position))).ShardIterator,
-      1,
-    );
+    await pageAt(client, await iteratorFor(client, shard, position), 1);
     return false;
   } catch (error) {
     if (isRefusal(error, 'TrimmedDataAccess')) return true;

@@ -35,11 +35,8 @@ export async function startTrigger(
 }
 
 /** For the options of a template, where Lambda accepts those that have no effect. */
-export async function startCheckedTrigger(
-  options: TriggerOptions,
-  onLoss?: () => void,
-): Promise<Trigger> {
-  return startAndExpose(triggerOn(options, checkedSettings(options), onLoss));
+export async function startCheckedTrigger(options: TriggerOptions): Promise<Trigger> {
+  return startAndExpose(triggerOn(options, checkedSettings(options)));
 }
 
 /** A trigger with a client of its own for the endpoint of the options. */

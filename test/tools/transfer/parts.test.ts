@@ -8,12 +8,11 @@ import type { Table } from '../../../src/tools/transfer/table.ts';
 import { Shell } from './support.ts';
 
 test('[M3] duplicates are found in order, also those that went through the temporary file', async () => {
-  const finder = new Duplicates();
+  await using finder = new Duplicates();
   for (let row = 0; row < 4_000; row++)
     await finder.add(row % 2 === 0 ? 'same' : `key ${row}`, { row, line: 2 ** 40 + row, file: 7 });
   const pairs = [];
   for await (const pair of finder.pairs()) pairs.push(pair);
-  await finder.close();
   const place = (row: number) => ({ row, line: 2 ** 40 + row, file: 7 });
   expect(pairs).toEqual(
     Array.from({ length: 1_999 }, (_, i) => ({ earlier: place(2 * i), later: place(2 * i + 2) })),

@@ -67,7 +67,7 @@ export class Duplicates {
     }
   }
 
-  async close(): Promise<void> {
+  async [Symbol.asyncDispose](): Promise<void> {
     await this.#scratch?.close();
   }
 

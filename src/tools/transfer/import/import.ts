@@ -218,32 +218,28 @@ export class Import {
 
   async #check(input: Input, keys: readonly KeyAttribute[]) {
     const { skipsBadRows, badRowsMax, duplicates: kept, notice, stopping } = this.#options;
-    const finder = new Duplicates();
+    await using finder = new Duplicates();
     let [rows, bad, duplicates] = [0, 0, 0];
     this.#phase = 'checking';
-    try {
-      for await (const { file, row } of input.rows()) {
-        const place = { file, line: row.line, row: rows++ };
-        this.#rowsOfPhase = rows;
-        if (row.item) await finder.add(keyText(row.item, keys), place);
-        else this.#report('bad', place, row.problem);
-        if (row.item || ++bad < badRowsMax || skipsBadRows) continue;
-        notice(`the check ends after ${bad} bad rows`);
-        break;
-      }
-      const skipped = new RowSet(rows);
-      for await (const { earlier, later } of finder.pairs()) {
-        stopping.throwIfAborted();
-        const [dropped, other] = kept === 'last' ? [earlier, later] : [later, earlier];
-        const where = other.file === dropped.file ? '' : ` of ${this.#sources[other.file]?.name}`;
-        this.#report('duplicate', dropped, `the key is the same as in line ${other.line}${where}`);
-        skipped.add(dropped.row);
-        duplicates++;
-      }
-      return { rows, bad, duplicates, skipped };
-    } finally {
-      await finder.close();
+    for await (const { file, row } of input.rows()) {
+      const place = { file, line: row.line, row: rows++ };
+      this.#rowsOfPhase = rows;
+      if (row.item) await finder.add(keyText(row.item, keys), place);
+      else this.#report('bad', place, row.problem);
+      if (row.item || ++bad < badRowsMax || skipsBadRows) continue;
+      notice(`the check ends after ${bad} bad rows`);
+      break;
     }
+    const skipped = new RowSet(rows);
+    for await (const { earlier, later } of finder.pairs()) {
+      stopping.throwIfAborted();
+      const [dropped, other] = kept === 'last' ? [earlier, later] : [later, earlier];
+      const where = other.file === dropped.file ? '' : ` of ${this.#sources[other.file]?.name}`;
+      this.#report('duplicate', dropped, `the key is the same as in line ${other.line}${where}`);
+      skipped.add(dropped.row);
+      duplicates++;
+    }
+    return { rows, bad, duplicates, skipped };
   }
 
   async #write(input: Input, table: Table, skipped: RowSet, progress: Progress): Promise<void> {

@@ -62,17 +62,13 @@ export class Spool {
     const start = this.#starts[at];
     if (start === undefined) throw new Error('a segment is missing');
     const left = (this.#starts[at + 1] ?? this.end) - position;
-    const file = await open(this.#pathOf(start));
-    try {
-      for (let length = READ_BYTES; ; length *= 2) {
-        const bytes = await readExactly(file, position - start, Math.min(length, left));
-        const last = bytes.lastIndexOf('\n');
-        if (last >= 0)
-          return { lines: bytes.toString('utf8', 0, last).split('\n'), next: position + last + 1 };
-        if (length >= left) throw new Error('a line has no end');
-      }
-    } finally {
-      await file.close();
+    await using file = await open(this.#pathOf(start));
+    for (let length = READ_BYTES; ; length *= 2) {
+      const bytes = await readExactly(file, position - start, Math.min(length, left));
+      const last = bytes.lastIndexOf('\n');
+      if (last >= 0)
+        return { lines: bytes.toString('utf8', 0, last).split('\n'), next: position + last + 1 };
+      if (length >= left) throw new Error('a line has no end');
     }
   }
 
