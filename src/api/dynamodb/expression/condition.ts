@@ -1,5 +1,11 @@
 import type { AttributeValue, Comparator, Condition, Operand } from '../../../state/item/index.ts';
-import { NOWHERE, OperandChecks } from './operand-checks.ts';
+import {
+  CONDITION_FUNCTIONS,
+  misusedFunction,
+  NOWHERE,
+  OperandChecks,
+  wrongOperandCount,
+} from './operand-checks.ts';
 import type { Placeholders } from './placeholders.ts';
 import { type ExpressionKind, ExpressionReader } from './reader.ts';
 
@@ -28,22 +34,12 @@ export function parseCondition(
  * The part that was read so far. It may turn out to be an operand or a whole condition, since both
  * may stand in parentheses.
  */
-type Node =
-  | {
-      readonly kind: 'operand';
-      readonly operand: Operand;
-      readonly functionName: string | undefined;
-      readonly wrapped: boolean;
-    }
-  | {
-      readonly kind: 'condition';
-      readonly condition: Condition;
-      readonly functionName: string | undefined;
-      readonly wrapped: boolean;
-    };
+type Node = { readonly functionName: string | undefined; readonly wrapped: boolean } & (
+  | { readonly kind: 'operand'; readonly operand: Operand }
+  | { readonly kind: 'condition'; readonly condition: Condition }
+);
 
 const COMPARATORS: readonly string[] = ['=', '<>', '<', '<=', '>', '>='];
-const IN_OPERANDS_MAX = 100;
 const NOTHING: Operand = { kind: 'value', value: { type: 'NULL' } };
 
 /** Recursive descent, one token of look-ahead: OR, AND, NOT, predicates, operands. */
@@ -74,9 +70,9 @@ class ConditionParser {
 
   #chain(kind: 'and' | 'or', keyword: string, next: () => Node): Node {
     const first = next();
-    if (!this.#reader.isKeyword(keyword)) return first;
+    if (!this.#reader.isWord(keyword)) return first;
     const terms = [this.#asCondition(first)];
-    while (this.#reader.acceptKeyword(keyword)) {
+    while (this.#reader.acceptWord(keyword)) {
       this.#reader.countOperator();
       terms.push(this.#asCondition(next()));
     }
@@ -84,7 +80,7 @@ class ConditionParser {
   }
 
   #not(): Node {
-    if (!this.#reader.acceptKeyword('NOT')) return this.#predicate();
+    if (!this.#reader.acceptWord('NOT')) return this.#predicate();
     this.#reader.countOperator();
     return conditionNode({ kind: 'not', term: this.#asCondition(this.#not()) });
   }
@@ -102,8 +98,8 @@ class ConditionParser {
       this.#reader.next();
       return conditionNode(this.#comparison(text as Comparator, first));
     }
-    if (this.#reader.acceptKeyword('BETWEEN')) return conditionNode(this.#between(first));
-    if (this.#reader.acceptKeyword('IN')) return conditionNode(this.#in(first));
+    if (this.#reader.acceptWord('BETWEEN')) return conditionNode(this.#between(first));
+    if (this.#reader.acceptWord('IN')) return conditionNode(this.#in(first));
     return first;
   }
 
@@ -111,19 +107,14 @@ class ConditionParser {
     this.#reader.countOperator();
     const left = this.#asOperand(first);
     const right = this.#asOperand(this.#primary());
-    this.#checks.requireDistinct(comparator, left, right);
-    if (comparator !== '=' && comparator !== '<>') {
-      this.#checks.requireOrdered(comparator, left);
-      this.#checks.requireOrdered(comparator, right);
-    }
-    return { kind: 'compare', comparator, left, right };
+    return this.#checks.comparison(comparator, left, right);
   }
 
   #between(first: Node): Condition {
     this.#reader.countOperator();
     const operand = this.#asOperand(first);
     const low = this.#asOperand(this.#primary());
-    if (!this.#reader.acceptKeyword('AND')) throw this.#reader.syntaxError();
+    if (!this.#reader.acceptWord('AND')) throw this.#reader.syntaxError();
     const high = this.#asOperand(this.#primary());
     for (const bound of [operand, low, high]) this.#checks.requireOrdered('BETWEEN', bound);
     if (low.kind === 'value' && high.kind === 'value') this.#checkBounds(low.value, high.value);
@@ -144,12 +135,7 @@ class ConditionParser {
     const candidates = this.#reader
       .parenthesized(() => this.#arguments())
       .map((node) => this.#asOperand(node));
-    if (candidates.length > IN_OPERANDS_MAX) {
-      this.#reader.note(
-        'operand-count',
-        `The IN operator is provided with too many operands; number of operands: ${candidates.length}`,
-      );
-    }
+    this.#checks.checkCandidates(candidates.length);
     return { kind: 'in', operand, candidates };
   }
 
@@ -166,9 +152,8 @@ class ConditionParser {
     const token = reader.peek();
     if (token.kind === 'value') return operandNode({ kind: 'value', value: reader.value() });
     if (token.kind === 'word') {
-      const next = reader.peek(1);
       if (KEYWORDS.has(token.text.toUpperCase())) throw reader.syntaxError();
-      if (next.kind === 'symbol' && next.text === '(') return this.#function();
+      if (reader.isSymbol('(', 1)) return this.#function();
     }
     return operandNode({ kind: 'path', path: reader.path() });
   }
@@ -191,8 +176,8 @@ class ConditionParser {
   #function(): Node {
     const reader = this.#reader;
     const name = reader.next().text;
-    const arity = ARITIES.get(name);
-    if (arity === undefined) this.#noteUnknown(name);
+    const arity = name === 'size' ? 1 : CONDITION_FUNCTIONS.get(name);
+    if (arity === undefined) this.#checks.refuseFunction(name);
     reader.countOperator();
     reader.expectSymbol('(');
     const nodes = reader.parenthesized(() => this.#arguments());
@@ -200,75 +185,29 @@ class ConditionParser {
     if (arity === undefined) {
       return conditionNode({ kind: 'attribute_exists', path: NOWHERE }, name);
     }
-    if (operands.length !== arity) {
-      reader.note(
-        'operand-count',
-        `Incorrect number of operands for operator or function; operator or function: ${name}, number of operands: ${operands.length}`,
-      );
-    }
-    return this.#apply(name, operands[0] ?? NOTHING, operands[1] ?? NOTHING);
-  }
-
-  #noteUnknown(name: string): void {
-    if (UPDATE_FUNCTIONS.has(name)) this.#noteMisuse(name);
-    else this.#reader.note('function-name', `Invalid function name; function: ${name}`);
-  }
-
-  #apply(name: string, first: Operand, second: Operand): Node {
-    switch (name) {
-      case 'size':
-        return operandNode(this.#checks.sizeOf(first), name);
-      case 'attribute_exists':
-      case 'attribute_not_exists':
-        return conditionNode({ kind: name, path: this.#checks.asPath(name, first) }, name);
-      case 'attribute_type':
-        return conditionNode(this.#checks.typeIs(first, this.#checks.typeName(second)), name);
-      case 'begins_with':
-        this.#checks.requireDistinct(name, first, second);
-        for (const operand of [first, second]) this.#checks.requireStringOrBinary(name, operand);
-        return conditionNode({ kind: name, operand: first, prefix: second }, name);
-      default:
-        this.#checks.requireDistinct(name, first, second);
-        return conditionNode({ kind: 'contains', operand: first, member: second }, name);
-    }
+    if (operands.length !== arity)
+      reader.note('operand-count', wrongOperandCount(name, operands.length));
+    const first = operands[0] ?? NOTHING;
+    if (name === 'size') return operandNode(this.#checks.sizeOf(first), name);
+    return conditionNode(this.#checks.call(name, first, operands[1] ?? NOTHING), name);
   }
 
   #asOperand(node: Node): Operand {
     if (node.kind === 'operand') return node.operand;
     if (node.functionName === undefined) throw this.#reader.syntaxError();
-    this.#noteMisuse(node.functionName);
+    this.#reader.note('function-misuse', misusedFunction(node.functionName));
     return NOTHING;
   }
 
   #asCondition(node: Node): Condition {
     if (node.kind === 'condition') return node.condition;
     if (node.functionName === undefined) throw this.#reader.syntaxError();
-    this.#noteMisuse(node.functionName);
+    this.#reader.note('function-misuse', misusedFunction(node.functionName));
     return { kind: 'attribute_exists', path: NOWHERE };
-  }
-
-  #noteMisuse(name: string): void {
-    this.#reader.note(
-      'function-misuse',
-      `The function is not allowed to be used this way in an expression; function: ${name}`,
-    );
   }
 }
 
 const KEYWORDS: ReadonlySet<string> = new Set(['AND', 'OR', 'NOT', 'BETWEEN', 'IN']);
-
-/** Names of functions are case-sensitive, unlike keywords. */
-const ARITIES: ReadonlyMap<string, number> = new Map([
-  ['attribute_exists', 1],
-  ['attribute_not_exists', 1],
-  ['attribute_type', 2],
-  ['begins_with', 2],
-  ['contains', 2],
-  ['size', 1],
-]);
-
-/** DynamoDB knows these everywhere, and allows them in updates only. */
-const UPDATE_FUNCTIONS: ReadonlySet<string> = new Set(['if_not_exists', 'list_append']);
 
 function operandNode(operand: Operand, functionName?: string): Node {
   return { kind: 'operand', operand, functionName, wrapped: false };

@@ -1,6 +1,7 @@
 import {
   type AttributeType,
   type AttributeValue,
+  type Comparator,
   type Condition,
   compareValues,
   evaluateSize,
@@ -11,6 +12,21 @@ import { type ExpressionReader, showPath } from './reader.ts';
 
 /** A placeholder for a missing path until the reader throws. */
 export const NOWHERE: Path = [''];
+
+const IN_OPERANDS_MAX = 100;
+
+/**
+ * The functions that are conditions, with the number of their operands. `size` is an operand. Names of functions are case-sensitive,
+ * unlike keywords.
+ */
+export const CONDITION_FUNCTIONS: ReadonlyMap<string, number> = new Map([
+  ['attribute_exists', 1],
+  ['attribute_not_exists', 1],
+  ['attribute_type', 2],
+  ['begins_with', 2],
+  ['contains', 2],
+]);
+export const UPDATE_FUNCTIONS: ReadonlySet<string> = new Set(['if_not_exists', 'list_append']);
 
 const TYPES: readonly AttributeType[] = ['B', 'NULL', 'SS', 'BOOL', 'L', 'BS', 'N', 'NS', 'S', 'M'];
 
@@ -23,6 +39,48 @@ export class OperandChecks {
 
   constructor(reader: Pick<ExpressionReader, 'note'>) {
     this.#reader = reader;
+  }
+
+  /** DynamoDB knows all functions everywhere, and allows each in either conditions or updates. */
+  refuseFunction(name: string): void {
+    const isKnown = name === 'size' || CONDITION_FUNCTIONS.has(name) || UPDATE_FUNCTIONS.has(name);
+    if (isKnown) this.#reader.note('function-misuse', misusedFunction(name));
+    else this.#reader.note('function-name', `Invalid function name; function: ${name}`);
+  }
+
+  comparison(comparator: Comparator, left: Operand, right: Operand): Condition {
+    this.#requireDistinct(comparator, left, right);
+    if (comparator !== '=' && comparator !== '<>') {
+      this.requireOrdered(comparator, left);
+      this.requireOrdered(comparator, right);
+    }
+    return { kind: 'compare', comparator, left, right };
+  }
+
+  /** The condition of one of the `CONDITION_FUNCTIONS`. */
+  call(name: string, first: Operand, second: Operand): Condition {
+    switch (name) {
+      case 'attribute_exists':
+      case 'attribute_not_exists':
+        return { kind: name, path: this.asPath(name, first) };
+      case 'attribute_type':
+        return this.#typeIs(first, this.typeName(second));
+      case 'begins_with':
+        this.#requireDistinct(name, first, second);
+        for (const operand of [first, second]) this.#requireStringOrBinary(name, operand);
+        return { kind: name, operand: first, prefix: second };
+      default:
+        this.#requireDistinct(name, first, second);
+        return { kind: 'contains', operand: first, member: second };
+    }
+  }
+
+  checkCandidates(count: number): void {
+    if (count <= IN_OPERANDS_MAX) return;
+    this.#reader.note(
+      'operand-count',
+      `The IN operator is provided with too many operands; number of operands: ${count}`,
+    );
   }
 
   checkBounds(low: AttributeValue, high: AttributeValue): void {
@@ -40,10 +98,7 @@ export class OperandChecks {
 
   asPath(name: string, operand: Operand): Path {
     if (operand.kind === 'path') return operand.path;
-    this.#reader.note(
-      'operand-type',
-      `Operator or function requires a document path; operator or function: ${name}`,
-    );
+    this.#reader.note('operand-type', pathRequired(name));
     return NOWHERE;
   }
 
@@ -55,14 +110,14 @@ export class OperandChecks {
     if (operand.kind === 'path') return { kind: 'size', path: operand.path };
     const count = operand.kind === 'value' ? evaluateSize(operand.value) : undefined;
     if (count === undefined) {
-      this.#refuseType('size', typeOf(operand) ?? 'N');
+      this.refuseType('size', typeOf(operand) ?? 'N');
       return { kind: 'size', path: NOWHERE };
     }
     return { kind: 'value', value: count };
   }
 
   /** The condition `attribute_type(…)`. The type of a value of the request is known already. */
-  typeIs(operand: Operand, type: AttributeType): Condition {
+  #typeIs(operand: Operand, type: AttributeType): Condition {
     if (operand.kind !== 'value') {
       return { kind: 'attribute_type', path: this.asPath('attribute_type', operand), type };
     }
@@ -74,7 +129,7 @@ export class OperandChecks {
 
   typeName(operand: Operand): AttributeType {
     if (operand.kind !== 'value' || operand.value.type !== 'S') {
-      this.#refuseType('attribute_type', typeOf(operand) ?? '{NS,SS,L,BS,N,M,B,BOOL,NULL,S}');
+      this.refuseType('attribute_type', typeOf(operand) ?? '{NS,SS,L,BS,N,M,B,BOOL,NULL,S}');
       return 'S';
     }
     const name = operand.value.value;
@@ -87,25 +142,25 @@ export class OperandChecks {
     return 'S';
   }
 
-  #refuseType(name: string, type: string): void {
+  refuseType(name: string, type: string): void {
     this.#reader.note(
       'operand-type',
       `Incorrect operand type for operator or function; operator or function: ${name}, operand type: ${type}`,
     );
   }
 
-  requireStringOrBinary(name: string, operand: Operand): void {
+  #requireStringOrBinary(name: string, operand: Operand): void {
     const type = typeOf(operand);
-    if (type !== undefined && type !== 'S' && type !== 'B') this.#refuseType(name, type);
+    if (type !== undefined && type !== 'S' && type !== 'B') this.refuseType(name, type);
   }
 
   requireOrdered(operator: string, operand: Operand): void {
     const type = typeOf(operand);
     if (type === undefined || type === 'S' || type === 'N' || type === 'B') return;
-    this.#refuseType(operator, type);
+    this.refuseType(operator, type);
   }
 
-  requireDistinct(operator: string, left: Operand, right: Operand): void {
+  #requireDistinct(operator: string, left: Operand, right: Operand): void {
     if (left.kind !== 'path' || right.kind !== 'path') return;
     if (showPath(left.path) === showPath(right.path))
       this.#reader.note('distinct', notDistinct(operator, left.path));
@@ -125,4 +180,16 @@ function typeOf(operand: Operand): AttributeType | undefined {
 function showValue(value: AttributeValue): string {
   const content = value.type === 'S' || value.type === 'N' ? value.value : '…';
   return `AttributeValue: {${value.type}:${content}}`;
+}
+
+export function misusedFunction(name: string): string {
+  return `The function is not allowed to be used this way in an expression; function: ${name}`;
+}
+
+export function wrongOperandCount(name: string, count: number): string {
+  return `Incorrect number of operands for operator or function; operator or function: ${name}, number of operands: ${count}`;
+}
+
+export function pathRequired(name: string): string {
+  return `Operator or function requires a document path; operator or function: ${name}`;
 }

@@ -3,6 +3,7 @@ import type { AttributeValue, Path } from '../../../state/item/index.ts';
 import { validationError } from '../errors.ts';
 import type { Placeholders } from './placeholders.ts';
 import { isReserved } from './reserved-words.ts';
+import { TokenCursor } from './token-cursor.ts';
 import { type Token, type TokenKind, tokenize } from './tokens.ts';
 
 export type ExpressionKind =
@@ -87,17 +88,15 @@ function isCondition(kind: ExpressionKind): boolean {
 }
 
 /** Walks over one expression's tokens, reads document paths and values, and collects errors. */
-export class ExpressionReader {
+export class ExpressionReader extends TokenCursor<Token> {
   /** The top-level attribute names of all paths, and of those that reach into an attribute. */
   readonly heads = new Set<string>();
   readonly nestedHeads = new Set<string>();
   readonly #kind: ExpressionKind;
   readonly #source: string;
-  readonly #tokens: readonly Token[];
   readonly #placeholders: Placeholders;
   /** Syntax errors come before all of these and stop the parser at once. */
   readonly #ranks: ReadonlyMap<SemanticIssue, number>;
-  #at = 0;
   #operators = 0;
   #openParentheses = 0;
   #issue:
@@ -106,36 +105,21 @@ export class ExpressionReader {
 
   /** Throws ValidationException if the text is empty or too long. */
   constructor(kind: ExpressionKind, source: string, placeholders: Placeholders) {
-    this.#kind = kind;
-    this.#source = source;
-    this.#placeholders = placeholders;
-    this.#ranks = isCondition(kind) ? CONDITION_RANKS : OTHER_RANKS;
-    if (source === '') throw this.#error('The expression can not be empty;');
+    if (source === '') throw invalidExpression(kind, 'The expression can not be empty;');
     const size = byteLengthUtf8(source);
     if (size > EXPRESSION_BYTES_MAX) {
       const isShown = kind === 'ConditionExpression' && placeholders.messageStyle === 'transaction';
       const shown = isShown ? ` expression size: ${size}` : '';
-      throw this.#error(`Expression size has exceeded the maximum allowed size;${shown}`);
+      throw invalidExpression(
+        kind,
+        `Expression size has exceeded the maximum allowed size;${shown}`,
+      );
     }
-    this.#tokens = tokenize(source);
-  }
-
-  peek(ahead = 0): Token {
-    return this.#tokens[Math.min(this.#at + ahead, this.#tokens.length - 1)] as Token;
-  }
-
-  next(): Token {
-    const token = this.peek();
-    if (token.kind !== 'end') this.#at++;
-    return token;
-  }
-
-  /** Reads the symbol if it is next. */
-  acceptSymbol(symbol: string): boolean {
-    const token = this.peek();
-    if (token.kind !== 'symbol' || token.text !== symbol) return false;
-    this.#at++;
-    return true;
+    super(tokenize(source));
+    this.#kind = kind;
+    this.#source = source;
+    this.#placeholders = placeholders;
+    this.#ranks = isCondition(kind) ? CONDITION_RANKS : OTHER_RANKS;
   }
 
   expectSymbol(symbol: string): void {
@@ -145,22 +129,6 @@ export class ExpressionReader {
   expect(kind: TokenKind): Token {
     if (this.peek().kind !== kind) throw this.syntaxError();
     return this.next();
-  }
-
-  /** Whether the keyword is next, in any case. `keyword` is in upper case. */
-  isKeyword(keyword: string): boolean {
-    const token = this.peek();
-    return (
-      token.kind === 'word' &&
-      token.text.length === keyword.length &&
-      token.text.toUpperCase() === keyword
-    );
-  }
-
-  acceptKeyword(keyword: string): boolean {
-    if (!this.isKeyword(keyword)) return false;
-    this.#at++;
-    return true;
   }
 
   /** Reads by `inner` up to a closing parenthesis. The opening one has been read. */
@@ -174,9 +142,9 @@ export class ExpressionReader {
 
   /** More of them than operators cannot all be needed. They are not read, since that is recursive. */
   #tooManyParentheses(): Error {
-    const countOf = (symbol: string) => this.#tokens.filter(({ text }) => text === symbol).length;
-    if (countOf('(') === countOf(')')) return this.#error(REDUNDANT);
-    this.#at = this.#tokens.length - 1;
+    const countOf = (symbol: string) => this.tokens.filter(({ text }) => text === symbol).length;
+    if (countOf('(') === countOf(')')) return invalidExpression(this.#kind, REDUNDANT);
+    this.at = this.tokens.length - 1;
     return this.syntaxError();
   }
 
@@ -188,7 +156,8 @@ export class ExpressionReader {
   countOperator(): void {
     if (++this.#operators <= OPERATORS_MAX) return;
     if (this.#issue?.issue === 'function-name') this.#throwIssue();
-    throw this.#error(
+    throw invalidExpression(
+      this.#kind,
       `The expression contains too many operators; operator count: ${this.#operators}`,
     );
   }
@@ -211,7 +180,8 @@ export class ExpressionReader {
         break;
       }
       if (path.length > NESTING_MAX) {
-        throw this.#error(
+        throw invalidExpression(
+          this.#kind,
           `The document path has too many nesting elements; nesting levels: ${path.length}`,
         );
       }
@@ -224,7 +194,7 @@ export class ExpressionReader {
   #pathName(): string {
     const token = this.peek();
     if (token.kind !== 'word' && token.kind !== 'name') throw this.syntaxError();
-    this.#at++;
+    this.at++;
     if (token.kind === 'word') {
       if (isReserved(token.text)) {
         this.note(
@@ -248,7 +218,10 @@ export class ExpressionReader {
     const { text } = this.expect('number');
     const index = Number(text);
     if (index > LIST_INDEX_MAX) {
-      throw this.#error(`List index is not within the allowable range; index: [${text}]`);
+      throw invalidExpression(
+        this.#kind,
+        `List index is not within the allowable range; index: [${text}]`,
+      );
     }
     return index;
   }
@@ -303,7 +276,7 @@ export class ExpressionReader {
   }
 
   #throwIssue(): void {
-    if (this.#issue !== undefined) throw this.#error(this.#issue.message);
+    if (this.#issue !== undefined) throw invalidExpression(this.#kind, this.#issue.message);
   }
 
   /**
@@ -311,18 +284,18 @@ export class ExpressionReader {
    */
   syntaxError(): Error {
     const token = this.peek();
-    const before = this.#tokens[this.#at - 1] ?? token;
-    const after = this.#tokens[this.#at + 1] ?? token;
+    const before = this.tokens[this.at - 1] ?? token;
+    const after = this.tokens[this.at + 1] ?? token;
     const near = this.#source.slice(before.start, after.end);
-    return this.#error(`Syntax error; token: "${token.text}", near: "${near}"`);
-  }
-
-  #error(message: string): Error {
-    return validationError(`Invalid ${this.#kind}: ${message}`);
+    return invalidExpression(this.#kind, `Syntax error; token: "${token.text}", near: "${near}"`);
   }
 }
 
 /** A path as messages show it: `[a, [0], b]`. */
 export function showPath(path: Path): string {
   return `[${path.map((part) => (typeof part === 'number' ? `[${part}]` : part)).join(', ')}]`;
+}
+
+function invalidExpression(kind: ExpressionKind, problem: string): Error {
+  return validationError(`Invalid ${kind}: ${problem}`);
 }

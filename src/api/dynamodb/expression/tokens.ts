@@ -1,3 +1,5 @@
+import type { TokenOf } from './token-cursor.ts';
+
 export type TokenKind =
   /**
    * An attribute name, a keyword or the name of a function: a letter, then letters, digits and `_`.
@@ -14,13 +16,7 @@ export type TokenKind =
   | 'unknown'
   | 'end';
 
-export interface Token {
-  readonly kind: TokenKind;
-  readonly text: string;
-  /** UTF-16 offsets in the source: inclusive, exclusive. */
-  readonly start: number;
-  readonly end: number;
-}
+export type Token = TokenOf<TokenKind>;
 
 /**
  * Splits an expression into tokens and looks at each character once (J2). The last token is `end`.

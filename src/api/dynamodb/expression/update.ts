@@ -1,10 +1,16 @@
 import type {
   AttributeType,
   AttributeValue,
-  Path,
   SetValue,
   UpdateAction,
 } from '../../../state/item/index.ts';
+import {
+  NOWHERE,
+  OperandChecks,
+  pathRequired,
+  UPDATE_FUNCTIONS,
+  wrongOperandCount,
+} from './operand-checks.ts';
 import { PathTree } from './path-tree.ts';
 import type { Placeholders } from './placeholders.ts';
 import { ExpressionReader } from './reader.ts';
@@ -31,17 +37,19 @@ interface Node {
 
 class UpdateParser {
   readonly #reader: ExpressionReader;
+  readonly #checks: OperandChecks;
   readonly #targets = new PathTree();
   readonly #sections = new Set<string>();
 
   constructor(reader: ExpressionReader) {
     this.#reader = reader;
+    this.#checks = new OperandChecks(reader);
   }
 
   parse(): readonly UpdateAction[] {
     const actions: UpdateAction[] = [];
     do {
-      const section = SECTIONS.find((keyword) => this.#reader.acceptKeyword(keyword));
+      const section = SECTIONS.find((keyword) => this.#reader.acceptWord(keyword));
       if (section === undefined) throw this.#reader.syntaxError();
       this.#begin(section);
       do actions.push(this.#action(section));
@@ -63,7 +71,7 @@ class UpdateParser {
 
   #action(section: Section): UpdateAction {
     const reader = this.#reader;
-    if (SECTIONS.some((keyword) => reader.isKeyword(keyword))) throw reader.syntaxError();
+    if (SECTIONS.some((keyword) => reader.isWord(keyword))) throw reader.syntaxError();
     const path = reader.path();
     this.#targets.add(path, reader);
     switch (section) {
@@ -100,11 +108,8 @@ class UpdateParser {
     const right = this.#operand();
     if (isArithmetic(left) || isArithmetic(right)) throw this.#reader.syntaxError();
     for (const node of [left, right]) this.#requireType(operator, 'N', node);
-    return {
-      value: { kind: operator === '+' ? 'plus' : 'minus', left: left.value, right: right.value },
-      type: 'N',
-      wrapped: false,
-    };
+    const kind = operator === '+' ? 'plus' : 'minus';
+    return nodeOf({ kind, left: left.value, right: right.value }, 'N');
   }
 
   #operand(): Node {
@@ -117,18 +122,17 @@ class UpdateParser {
     const { kind } = reader.peek();
     if (kind === 'value') {
       const value = reader.value();
-      return { value: { kind: 'value', value }, type: value.type, wrapped: false };
+      return nodeOf({ kind: 'value', value }, value.type);
     }
-    const next = reader.peek(1);
-    if (kind === 'word' && next.kind === 'symbol' && next.text === '(') return this.#function();
-    if (SECTIONS.some((keyword) => reader.isKeyword(keyword))) throw reader.syntaxError();
-    return pathNode(reader.path());
+    if (kind === 'word' && reader.isSymbol('(', 1)) return this.#function();
+    if (SECTIONS.some((keyword) => reader.isWord(keyword))) throw reader.syntaxError();
+    return nodeOf({ kind: 'path', path: reader.path() });
   }
 
   #function(): Node {
     const reader = this.#reader;
     const name = reader.next().text;
-    if (!FUNCTIONS.has(name)) this.#noteUnknown(name);
+    if (!UPDATE_FUNCTIONS.has(name)) this.#checks.refuseFunction(name);
     reader.countOperator();
     reader.expectSymbol('(');
     const operands = reader.parenthesized(() => {
@@ -139,10 +143,7 @@ class UpdateParser {
     if (operands.some(isArithmetic)) throw reader.syntaxError();
     const [first, second] = operands;
     if (first === undefined || second === undefined || operands.length !== 2) {
-      reader.note(
-        'operand-count',
-        `Incorrect number of operands for operator or function; operator or function: ${name}, number of operands: ${operands.length}`,
-      );
+      reader.note('operand-count', wrongOperandCount(name, operands.length));
       return NOTHING;
     }
     return name === 'list_append'
@@ -150,68 +151,29 @@ class UpdateParser {
       : this.#ifNotExists(first, second);
   }
 
-  #noteUnknown(name: string): void {
-    if (CONDITION_FUNCTIONS.has(name)) this.#noteMisuse(name);
-    else this.#reader.note('function-name', `Invalid function name; function: ${name}`);
-  }
-
-  #noteMisuse(name: string): void {
-    this.#reader.note(
-      'function-misuse',
-      `The function is not allowed to be used this way in an expression; function: ${name}`,
-    );
-  }
-
   #listAppend(first: Node, second: Node): Node {
     for (const node of [first, second]) this.#requireType('list_append', 'L', node);
-    return {
-      value: { kind: 'list_append', first: first.value, second: second.value },
-      type: 'L',
-      wrapped: false,
-    };
+    return nodeOf({ kind: 'list_append', first: first.value, second: second.value }, 'L');
   }
 
   #ifNotExists(first: Node, second: Node): Node {
     if (first.value.kind !== 'path') {
-      this.#reader.note(
-        'operand-type',
-        'Operator or function requires a document path; operator or function: if_not_exists',
-      );
+      this.#reader.note('operand-type', pathRequired('if_not_exists'));
       return NOTHING;
     }
-    if (second.value.kind === 'list_append') this.#noteMisuse(second.value.kind);
-    return {
-      value: { kind: 'if_not_exists', path: first.value.path, otherwise: second.value },
-      type: undefined,
-      wrapped: false,
-    };
+    if (second.value.kind === 'list_append') this.#checks.refuseFunction(second.value.kind);
+    return nodeOf({ kind: 'if_not_exists', path: first.value.path, otherwise: second.value });
   }
 
   #requireType(name: string, wanted: AttributeType, { type, value }: Node): void {
     // DynamoDB takes the result of if_not_exists as an operand, and no other.
-    if (value.kind === 'list_append') this.#noteMisuse(value.kind);
-    if (type === undefined || type === wanted) return;
-    this.#reader.note(
-      'operand-type',
-      `Incorrect operand type for operator or function; operator or function: ${name}, operand type: ${type}`,
-    );
+    if (value.kind === 'list_append') this.#checks.refuseFunction(value.kind);
+    if (type !== undefined && type !== wanted) this.#checks.refuseType(name, type);
   }
 }
 
 const SECTIONS = ['SET', 'REMOVE', 'ADD', 'DELETE'] as const;
 type Section = (typeof SECTIONS)[number];
-
-const FUNCTIONS: ReadonlySet<string> = new Set(['if_not_exists', 'list_append']);
-
-/** DynamoDB knows these everywhere, and allows them in conditions only. */
-const CONDITION_FUNCTIONS: ReadonlySet<string> = new Set([
-  'attribute_exists',
-  'attribute_not_exists',
-  'attribute_type',
-  'begins_with',
-  'contains',
-  'size',
-]);
 
 /** The types that may not follow ADD and DELETE, by their names in messages. */
 const TYPE_NAMES: Readonly<Record<AttributeType, string | undefined>> = {
@@ -228,10 +190,10 @@ const TYPE_NAMES: Readonly<Record<AttributeType, string | undefined>> = {
 };
 
 /** A placeholder for an invalid value until `finish` throws. */
-const NOTHING: Node = { value: { kind: 'path', path: [''] }, type: undefined, wrapped: false };
+const NOTHING = nodeOf({ kind: 'path', path: NOWHERE });
 
-function pathNode(path: Path): Node {
-  return { value: { kind: 'path', path }, type: undefined, wrapped: false };
+function nodeOf(value: SetValue, type?: AttributeType): Node {
+  return { value, type, wrapped: false };
 }
 
 function isArithmetic({ value }: Node): boolean {

@@ -170,18 +170,6 @@ function translate(
     (value) => ({ kind: 'value', value }) as const,
   );
   switch (operator) {
-    case 'EQ':
-      return { kind: 'compare', comparator: '=', left, right: first };
-    case 'NE':
-      return { kind: 'compare', comparator: '<>', left, right: first };
-    case 'LT':
-      return { kind: 'compare', comparator: '<', left, right: first };
-    case 'LE':
-      return { kind: 'compare', comparator: '<=', left, right: first };
-    case 'GT':
-      return { kind: 'compare', comparator: '>', left, right: first };
-    case 'GE':
-      return { kind: 'compare', comparator: '>=', left, right: first };
     case 'BETWEEN':
       return { kind: 'between', operand: left, low: first, high: second };
     case 'IN':
@@ -207,9 +195,12 @@ function translate(
       return { kind: 'attribute_not_exists', path };
     case 'NOT_NULL':
       return { kind: 'attribute_exists', path };
+    default:
+      return { kind: 'compare', comparator: COMPARATORS[operator], left, right: first };
   }
 }
 
+const COMPARATORS = { EQ: '=', NE: '<>', LT: '<', LE: '<=', GT: '>', GE: '>=' } as const;
 const NOTHING = { kind: 'value', value: { type: 'NULL' } } as const;
 
 function combine(

@@ -1,21 +1,16 @@
 import type { Condition, Operand } from '../../../state/item/index.ts';
 import { validationError } from '../errors.ts';
-import { OperandChecks } from '../expression/operand-checks.ts';
+import {
+  CONDITION_FUNCTIONS,
+  misusedFunction,
+  OperandChecks,
+  wrongOperandCount,
+} from '../expression/operand-checks.ts';
 import type { Constants } from './constants.ts';
 import type { Expression } from './syntax.ts';
 import { shownType, TESTED_TYPES } from './type-names.ts';
 
-const IN_OPERANDS_MAX = 100;
 const NOT_A_CONDITION = 'WHERE clause must contain an expression that resolves to a boolean';
-
-/** The functions that are conditions, with the number of their operands. `size` is an operand. */
-export const CONDITION_FUNCTIONS: ReadonlyMap<string, number> = new Map([
-  ['attribute_exists', 1],
-  ['attribute_not_exists', 1],
-  ['attribute_type', 2],
-  ['begins_with', 2],
-  ['contains', 2],
-]);
 
 const NO_OPERAND: Operand = { kind: 'value', value: { type: 'NULL' } };
 
@@ -37,12 +32,6 @@ export function conditionOf(expression: Expression, constants: Constants): Condi
 /** The error for an operator that only has a meaning in a SET, or none. */
 function unsupportedOperator(operator: string): Error {
   return validationError(`Unsupported operator in Condition Expression. Operator: ${operator}`);
-}
-
-export function wrongOperandCount(name: string, count: number): Error {
-  return validationError(
-    `Incorrect number of operands for operator or function; operator or function: ${name}, number of operands: ${count}`,
-  );
 }
 
 export function unrecognizedFunction(name: string, location: string): Error {
@@ -100,14 +89,7 @@ class Translator {
   }: Extract<Expression, { kind: 'comparison' }>): Condition {
     if (isCondition(first)) return this.#compared(first, operator, second);
     if (isCondition(second)) return this.#compared(second, operator, first);
-    const left = this.#operand(first);
-    const right = this.#operand(second);
-    CHECKS.requireDistinct(operator, left, right);
-    if (operator !== '=' && operator !== '<>') {
-      CHECKS.requireOrdered(operator, left);
-      CHECKS.requireOrdered(operator, right);
-    }
-    return { kind: 'compare', comparator: operator, left, right };
+    return CHECKS.comparison(operator, this.#operand(first), this.#operand(second));
   }
 
   /** `attribute_exists(a) = true` is the condition itself, and `= false` is its opposite. */
@@ -126,12 +108,7 @@ class Translator {
         'IN operator must have a path on its left side and a list with at least one member on its right side',
       );
     }
-    const { length } = candidates.members;
-    if (length > IN_OPERANDS_MAX) {
-      throw validationError(
-        `The IN operator is provided with too many operands; number of operands: ${length}`,
-      );
-    }
+    CHECKS.checkCandidates(candidates.members.length);
     return {
       kind: 'in',
       operand: this.#operand(operand),
@@ -165,27 +142,15 @@ class Translator {
   #function({ name, operands, at }: Extract<Expression, { kind: 'call' }>): Condition {
     const wanted = CONDITION_FUNCTIONS.get(name);
     if (wanted === undefined) {
-      if (name === 'size') throw misusedFunctionError(name);
+      if (name === 'size') throw validationError(misusedFunction(name));
       throw unrecognizedFunction(name, this.#constants.location(at));
     }
-    if (operands.length !== wanted) throw wrongOperandCount(name, operands.length);
+    if (operands.length !== wanted) throw validationError(wrongOperandCount(name, operands.length));
     const [first = NO_OPERAND, second = NO_OPERAND] = operands.map((one) => this.#operand(one));
-    switch (name) {
-      case 'attribute_exists':
-      case 'attribute_not_exists':
-        return { kind: name, path: CHECKS.asPath(name, first) };
-      case 'attribute_type': {
-        const type = CHECKS.typeName(second);
-        return { kind: name, path: CHECKS.asPath(name, first), type };
-      }
-      case 'begins_with':
-        CHECKS.requireDistinct(name, first, second);
-        for (const operand of [first, second]) CHECKS.requireStringOrBinary(name, operand);
-        return { kind: name, operand: first, prefix: second };
-      default:
-        CHECKS.requireDistinct(name, first, second);
-        return { kind: 'contains', operand: first, member: second };
-    }
+    if (name !== 'attribute_type') return CHECKS.call(name, first, second);
+    // Unlike an expression, a statement cannot ask for the type of a value.
+    const type = CHECKS.typeName(second);
+    return { kind: name, path: CHECKS.asPath(name, first), type };
   }
 
   #operand(expression: Expression): Operand {
@@ -199,11 +164,11 @@ class Translator {
         throw validationError('MISSING can only be compared by IS');
       case 'call': {
         const { name, operands, at } = expression;
-        if (CONDITION_FUNCTIONS.has(name)) throw misusedFunctionError(name);
+        if (CONDITION_FUNCTIONS.has(name)) throw validationError(misusedFunction(name));
         if (name !== 'size') throw unrecognizedFunction(name, this.#constants.location(at));
         const [operand] = operands;
         if (operand === undefined || operands.length !== 1) {
-          throw wrongOperandCount(name, operands.length);
+          throw validationError(wrongOperandCount(name, operands.length));
         }
         return { kind: 'size', path: CHECKS.asPath(name, this.#operand(operand)) };
       }
@@ -234,10 +199,4 @@ function isCondition(expression: Expression): boolean {
     default:
       return false;
   }
-}
-
-function misusedFunctionError(name: string): Error {
-  return validationError(
-    `The function is not allowed to be used this way in an expression; function: ${name}`,
-  );
 }

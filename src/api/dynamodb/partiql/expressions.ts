@@ -1,8 +1,8 @@
-import type { Path } from '../../../state/item/index.ts';
+import type { Comparator, Path } from '../../../state/item/index.ts';
 import { malformed } from './malformed.ts';
 import { readPathTail } from './paths.ts';
 import type { TokenReader } from './reader.ts';
-import type { Arithmetic, Comparison, Expression } from './syntax.ts';
+import type { Arithmetic, Expression } from './syntax.ts';
 import type { Token } from './tokens.ts';
 import { readTypeName } from './type-names.ts';
 import { classOf, isCallable, problemOfKeyword } from './words.ts';
@@ -94,7 +94,7 @@ export class ExpressionParser {
       default: {
         const right = this.#right(power);
         if (power === POWER.predicate) {
-          const comparison = (operator === '!=' ? '<>' : operator) as Comparison;
+          const comparison = (operator === '!=' ? '<>' : operator) as Comparator;
           return { kind: 'comparison', operator: comparison, left, right, at };
         }
         return { kind: 'arithmetic', operator: operator as Arithmetic, left, right, at };

@@ -1,6 +1,6 @@
 import { type Condition, mapPaths, type Path, pathsOf } from '../../../state/item/index.ts';
+import { conjunctsOf, topLevelNames } from '../expression/condition-paths.ts';
 import { refuseUnprojectedFilter, type Source } from '../plan/source.ts';
-import { conjunctsOf, topLevelNames } from './condition-paths.ts';
 import type { KeyRead } from './key-reads.ts';
 import { keyOf, valuesFor } from './key-values.ts';
 

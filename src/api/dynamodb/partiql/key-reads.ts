@@ -3,12 +3,17 @@ import { InvariantError } from '../../../base/invariant/index.ts';
 import type { KeyAttribute } from '../../../state/controller/index.ts';
 import { type AttributeValue, type Condition, pathsOf } from '../../../state/item/index.ts';
 import { validationError } from '../errors.ts';
+import {
+  allOf,
+  conjunctsOf,
+  topLevelNames,
+  topLevelNamesOfNested,
+} from '../expression/condition-paths.ts';
 import type { KeyCondition } from '../expression/key-condition.ts';
 import { type PlannedFilter, refuseKeyFilter } from '../plan/filter.ts';
 import { type QueryRange, queryRange } from '../plan/key-conditions.ts';
 import type { Source } from '../plan/source.ts';
 import { type Alternative, alternativesOf, sortConditionOf } from './alternatives.ts';
-import { allOf, conjunctsOf, topLevelNames, topLevelNamesOfNested } from './condition-paths.ts';
 import { keyOf, requireKeyType, valuesFor } from './key-values.ts';
 
 /** Ranges that one statement may read. */

@@ -6,8 +6,8 @@ import {
   type Item,
 } from '../../../state/item/index.ts';
 import { validationError } from '../errors.ts';
+import { conjunctsOf } from '../expression/condition-paths.ts';
 import { keyAttributes } from '../key-attributes.ts';
-import { conjunctsOf } from './condition-paths.ts';
 import { requireKeyType, valuesFor } from './key-values.ts';
 
 export interface SplitWhere {

@@ -1,4 +1,5 @@
 import { validationError } from '../errors.ts';
+import { TokenCursor } from '../expression/token-cursor.ts';
 import { malformed } from './malformed.ts';
 import type { SourceLocation } from './syntax.ts';
 import { type Token, tokenize } from './tokens.ts';
@@ -13,56 +14,21 @@ const NESTING_MAX = 300;
 const OPERATORS_MAX = 300;
 
 /** Walks over the tokens of one statement. */
-export class TokenReader {
+export class TokenReader extends TokenCursor<Token> {
   readonly #source: string;
-  readonly #tokens: readonly Token[];
-  #at = 0;
   #nesting = 0;
   #operators = 0;
   #firstProblem: { readonly problem: string; readonly at: SourceLocation | undefined } | undefined;
 
   /** Throws ValidationException if a character cannot be read. */
   constructor(source: string) {
+    super(tokenize(source));
     this.#source = source;
-    this.#tokens = tokenize(source);
-  }
-
-  peek(ahead = 0): Token {
-    return this.#tokens[Math.min(this.#at + ahead, this.#tokens.length - 1)] as Token;
-  }
-
-  next(): Token {
-    const token = this.peek();
-    if (token.kind !== 'end') this.#at++;
-    return token;
-  }
-
-  isSymbol(symbol: string, ahead = 0): boolean {
-    const token = this.peek(ahead);
-    return token.kind === 'symbol' && token.text === symbol;
-  }
-
-  acceptSymbol(symbol: string): boolean {
-    if (!this.isSymbol(symbol)) return false;
-    this.#at++;
-    return true;
   }
 
   /** `name` is the symbol's name in the message. */
   expectSymbol(symbol: string, name: string): void {
     if (!this.acceptSymbol(symbol)) throw malformed(`Expected ${name}`);
-  }
-
-  /** Whether the unquoted word is next, in any case. `word` is in upper case. */
-  isWord(word: string, ahead = 0): boolean {
-    const token = this.peek(ahead);
-    return token.kind === 'word' && token.text.toUpperCase() === word;
-  }
-
-  acceptWord(word: string): boolean {
-    if (!this.isWord(word)) return false;
-    this.#at++;
-    return true;
   }
 
   /** Whether a name is next: a quoted one, or a word that is not reserved. */

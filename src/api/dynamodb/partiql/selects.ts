@@ -3,6 +3,7 @@ import { type Condition, type Item, type JsonList, pathsOf } from '../../../stat
 import type { Call } from '../call.ts';
 import { type Cost, sumOfCosts } from '../encode/capacity.ts';
 import { ApiError, validationError } from '../errors.ts';
+import { topLevelNamesOfNested } from '../expression/condition-paths.ts';
 import { costOf, furtherPartitions } from '../plan/page.ts';
 import {
   isGlobal,
@@ -12,7 +13,6 @@ import {
   sourceOf,
 } from '../plan/source.ts';
 import { projectionOf, refuseUnsupportedColumns, withColumns } from './columns.ts';
-import { topLevelNamesOfNested } from './condition-paths.ts';
 import { isProjected, refuseLacking, whereOnIndex } from './index-filters.ts';
 import { countsAsScan, filterOf, keyReadsOf } from './key-reads.ts';
 import { keyOf } from './key-values.ts';

@@ -6,7 +6,7 @@ import {
   pathsOf,
 } from '../../../state/item/index.ts';
 import { ApiError } from '../errors.ts';
-import { topLevelNames } from './condition-paths.ts';
+import { topLevelNames } from '../expression/condition-paths.ts';
 import { partitionKeyValues } from './key-reads.ts';
 import { requestOf } from './requests.ts';
 import type { Target } from './syntax.ts';

@@ -1,4 +1,4 @@
-import type { Path } from '../../../state/item/index.ts';
+import type { Comparator, Path } from '../../../state/item/index.ts';
 
 /** The first token of a part of a statement, for messages. */
 export interface SourceLocation {
@@ -6,8 +6,6 @@ export interface SourceLocation {
   readonly end: number;
 }
 
-/** Operators between two operands. `!=` has become `<>`. */
-export type Comparison = '=' | '<>' | '<' | '<=' | '>' | '>=';
 export type Arithmetic = '+' | '-' | '*' | '/' | '%' | '||';
 
 /** An expression as it was written, before it is known what its place allows. */
@@ -26,7 +24,8 @@ export type Expression = { readonly at: SourceLocation } & (
   | { readonly kind: 'not'; readonly term: Expression }
   | {
       readonly kind: 'comparison';
-      readonly operator: Comparison;
+      /** `!=` has become `<>`. */
+      readonly operator: Comparator;
       readonly left: Expression;
       readonly right: Expression;
     }

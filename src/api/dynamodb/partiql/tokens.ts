@@ -1,3 +1,4 @@
+import type { TokenOf } from '../expression/token-cursor.ts';
 import { malformed } from './malformed.ts';
 
 export type TokenKind =
@@ -11,13 +12,7 @@ export type TokenKind =
   | 'symbol'
   | 'end';
 
-export interface Token {
-  readonly kind: TokenKind;
-  readonly text: string;
-  /** UTF-16 offsets in the source: inclusive, exclusive. */
-  readonly start: number;
-  readonly end: number;
-}
+export type Token = TokenOf<TokenKind>;
 
 /**
  * Splits a statement into tokens and looks at each character once (J2). Comments and spaces

@@ -1,7 +1,12 @@
 import type { AttributeValue, Path, SetValue, UpdateAction } from '../../../state/item/index.ts';
 import { validationError } from '../errors.ts';
+import {
+  CONDITION_FUNCTIONS,
+  pathRequired,
+  wrongOperandCount,
+} from '../expression/operand-checks.ts';
 import { clashMessage, PathTree } from '../expression/path-tree.ts';
-import { CONDITION_FUNCTIONS, unrecognizedFunction, wrongOperandCount } from './conditions.ts';
+import { unrecognizedFunction } from './conditions.ts';
 import type { Constants } from './constants.ts';
 import type { Change, Expression } from './syntax.ts';
 
@@ -82,7 +87,7 @@ function setValueOf(expression: Expression, constants: Constants): SetValue {
       return { kind: operator === '+' ? 'plus' : 'minus', left, right };
     }
     case 'sign':
-      throw wrongOperandCount(expression.operator, 1);
+      throw validationError(wrongOperandCount(expression.operator, 1));
     case 'call':
       return callOf(expression, constants);
     case 'is':
@@ -108,7 +113,7 @@ function callOf({ name, operands, at }: Call, constants: Constants): SetValue {
   }
   const [first, second] = operands;
   if (first === undefined || second === undefined || operands.length !== 2) {
-    throw wrongOperandCount(name, operands.length);
+    throw validationError(wrongOperandCount(name, operands.length));
   }
   if (name === 'list_append') {
     return {
@@ -117,11 +122,7 @@ function callOf({ name, operands, at }: Call, constants: Constants): SetValue {
       second: setValueOf(second, constants),
     };
   }
-  if (first.kind !== 'path') {
-    throw validationError(
-      `Operator or function requires a document path; operator or function: ${name}`,
-    );
-  }
+  if (first.kind !== 'path') throw validationError(pathRequired(name));
   return { kind: name, path: first.path, otherwise: setValueOf(second, constants) };
 }
 

@@ -10,6 +10,7 @@ import {
 } from '../../../state/item/index.ts';
 import type { Call } from '../call.ts';
 import { ApiError, validationError } from '../errors.ts';
+import { allOf, topLevelNamesOfNested } from '../expression/condition-paths.ts';
 import { keyAttributes } from '../key-attributes.ts';
 import {
   keyOfItem,
@@ -20,7 +21,6 @@ import {
 } from '../plan/key.ts';
 import { refuseLargeItem } from '../plan/sizes.ts';
 import { writtenOf } from '../plan/write.ts';
-import { allOf, topLevelNamesOfNested } from './condition-paths.ts';
 import { requireKeyType } from './key-values.ts';
 import { splitWhere } from './key-where.ts';
 import type { WriteRequest } from './requests.ts';

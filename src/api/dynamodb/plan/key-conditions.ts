@@ -7,6 +7,7 @@ import {
   successor,
 } from '../../../state/item/index.ts';
 import { invalidValue, validationError } from '../errors.ts';
+import { conjunctsOf } from '../expression/condition-paths.ts';
 import type { KeyCondition, KeyConditions } from '../expression/key-condition.ts';
 import { encodePartition, encodeSort } from './key.ts';
 import { partitionOf, type Source, sortBounds, sourceKeys, sourcePrefix } from './source.ts';
@@ -16,12 +17,7 @@ import { partitionOf, type Source, sortBounds, sourceKeys, sourcePrefix } from '
  */
 export function keyConditionsOf(condition: Condition): KeyConditions {
   const conditions = new Map<string, KeyCondition>();
-  const pending: Condition[] = [condition];
-  for (let term = pending.shift(); term !== undefined; term = pending.shift()) {
-    if (term.kind === 'and') {
-      pending.unshift(...term.terms);
-      continue;
-    }
+  for (const term of conjunctsOf(condition)) {
     const [name, keyCondition] = simpleCondition(term);
     if (conditions.has(name)) {
       throw invalidExpression('KeyConditionExpressions must only contain one condition per key');

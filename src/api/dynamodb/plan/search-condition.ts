@@ -8,6 +8,7 @@ import {
 } from '../../../state/item/index.ts';
 import { validationError } from '../errors.ts';
 import { parseCondition } from '../expression/condition.ts';
+import { allOf, conjunctsOf } from '../expression/condition-paths.ts';
 import { notDistinct } from '../expression/operand-checks.ts';
 import type { Placeholders } from '../expression/placeholders.ts';
 
@@ -117,10 +118,7 @@ export function planSearchCondition(
   for (const key of schema)
     for (const predicate of predicates) if (predicate.name === key.name) checkTypes(predicate, key);
   const rest = terms.filter((term) => term !== ofHash?.term).map(withDoubles);
-  return {
-    partition: ofHash?.values[0],
-    filter: rest.length > 1 ? { kind: 'and', terms: rest } : rest[0],
-  };
+  return { partition: ofHash?.values[0], filter: allOf(rest) };
 }
 
 /** Unlike the HASH attribute, filters compare numbers as doubles. */
@@ -142,10 +140,6 @@ function withDoubles(term: Condition): Condition {
     default:
       return term;
   }
-}
-
-function conjunctsOf(condition: Condition): readonly Condition[] {
-  return condition.kind === 'and' ? condition.terms.flatMap(conjunctsOf) : [condition];
 }
 
 function hashPredicate(

@@ -1,8 +1,8 @@
 import type { Table } from '../../../state/controller/index.ts';
 import { pathsOf } from '../../../state/item/index.ts';
 import { type ApiError, validationError } from '../errors.ts';
+import { allOf, topLevelNamesOfNested } from '../expression/condition-paths.ts';
 import { projectedItem, refuseUnsupportedColumns } from '../partiql/columns.ts';
-import { allOf, topLevelNamesOfNested } from '../partiql/condition-paths.ts';
 import { splitWhere } from '../partiql/key-where.ts';
 import type { SelectRequest, StatementRequest } from '../partiql/requests.ts';
 import { duplicateItem, existenceCondition, planWrite } from '../partiql/writes.ts';
