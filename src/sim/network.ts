@@ -323,14 +323,8 @@ export class SimNetwork {
     if (this.#endpoints.size >= this.#sweepAt) this.#sweep();
     const endpoint = new Endpoint(machine, process, this.#wire);
     this.#endpoints.add(endpoint);
-    this.#endpointsOf.set(
-      process,
-      (this.#endpointsOf.get(process) ?? new Set<Endpoint>()).add(endpoint),
-    );
-    this.#endpointsOn.set(
-      machine,
-      (this.#endpointsOn.get(machine) ?? new Set<Endpoint>()).add(endpoint),
-    );
+    this.#endpointsOf.getOrInsert(process, new Set()).add(endpoint);
+    this.#endpointsOn.getOrInsert(machine, new Set()).add(endpoint);
     return endpoint;
   }
 

@@ -33,6 +33,8 @@ const EVENTS_PER_MOMENT_MAX = 50_000;
 
 /** After this number of events, the environment gets a turn. */
 const EVENTS_PER_CALL = 5_000;
+/** The numbers of events in the trace. */
+const TRACED_KINDS: Readonly<Record<EventKind, number>> = { timer: 1, io: 2, turn: 3 };
 
 /**
  * The time of a whole world, which passes only from one event to the next. All microtasks run between two events, so that code with
@@ -225,7 +227,7 @@ export class VirtualTime implements Timeline {
         `time stands still at ${this.#now} ms: ${kind} of ${process?.name ?? 'the world'}`,
       );
     }
-    this.trace.add(this.#now, numberOf(kind), process?.id ?? 0);
+    this.trace.add(this.#now, TRACED_KINDS[kind], process?.id ?? 0);
     this.#actor = process;
     this.#untold = kind;
   }
@@ -234,17 +236,5 @@ export class VirtualTime implements Timeline {
     if (to <= this.#now) return;
     this.#now = to;
     this.#eventsNow = 0;
-  }
-}
-
-/** The number of a kind of event in the trace. */
-function numberOf(kind: EventKind): number {
-  switch (kind) {
-    case 'timer':
-      return 1;
-    case 'io':
-      return 2;
-    case 'turn':
-      return 3;
   }
 }

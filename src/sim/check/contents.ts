@@ -15,16 +15,8 @@ const CONFIG_KEY = '0f';
 
 /**
  * Returns everything that a replica of a data group has, including its data in memory: items, shards and sessions. Returns
- * undefined if there is no such replica, or if one of its records is damaged and the node has not noticed it yet.
+ * undefined if there is no such replica.
  */
-function replicaContents(
-  world: World,
-  name: string,
-  group: number,
-): Map<string, number> | undefined {
-  return unlessDamaged(() => readContent(world, name, group));
-}
-
 function readContent(world: World, name: string, group: number): Map<string, number> | undefined {
   const held = world.machine(name).node?.replicas.data(group);
   if (!held) return undefined;
@@ -49,19 +41,14 @@ function readContent(world: World, name: string, group: number): Map<string, num
 export function differences(world: World): string[] {
   const wrong: string[] = [];
   for (const { id } of world.machines.find(({ node }) => node)?.node?.map.groups ?? []) {
-    const seen = new Map<
-      number,
-      { readonly name: string; readonly content: Map<string, number> }
-    >();
+    const seen = new Map<number, { name: string; content: Map<string, number> }>();
     for (const { name, node } of world.machines) {
       const applied = node?.replicas.data(id)?.replica.state.appliedIndex;
-      const content = replicaContents(world, name, id);
+      // A record may be damaged without the node having noticed it yet.
+      const content = unlessDamaged(() => readContent(world, name, id));
       if (applied === undefined || !content) continue;
-      const other = seen.get(applied);
-      if (!other) {
-        seen.set(applied, { name, content });
-        continue;
-      }
+      const other = seen.getOrInsert(applied, { name, content });
+      if (other.name === name) continue;
       const keys = new Set([...content.keys(), ...other.content.keys()]);
       const unlike = [...keys].filter((key) => content.get(key) !== other.content.get(key));
       if (unlike.length > 0) {

@@ -59,8 +59,8 @@ export function indexDifferences(world: World): string[] {
 }
 
 /** The changes and fillings of global indexes that are in progress, in words. */
-export function unsettledIndexes({ machines }: World): string[] {
-  const nodes = machines.flatMap(({ node }) => node ?? []);
+export function unsettledIndexes(world: World): string[] {
+  const nodes = nodesOf(world);
   const isPending = nodes.some(({ replicas }) =>
     [...replicas.allData()].some(({ machine }) => machine.outbox.size.changes > 0),
   );

@@ -87,8 +87,7 @@ function relevant<State, Input, Output>(
 }
 
 type SearchResult<State> =
-  | { readonly kind: 'linearizable'; readonly states: number }
-  | { readonly kind: 'unknown'; readonly states: number }
+  | Exclude<CheckResult, { kind: 'illegal' }>
   /** The longest order that was found, as indexes of operations, and the state after it. */
   | { readonly kind: 'illegal'; readonly order: readonly number[]; readonly state: State };
 

@@ -50,9 +50,7 @@ function replicaCountFaults({ nodes, groups, replicationFactor }: ClusterMap): s
   if (replicationFactor === undefined) return [];
   const takers = nodes.filter(({ draining }) => !draining);
   const wanted = Math.min(replicationFactor, countHosts(takers));
-  const zones = [...new Set(takers.map(({ zone }) => zone))].map((zone) =>
-    takers.filter((node) => node.zone === zone),
-  );
+  const zones = [...Map.groupBy(takers, ({ zone }) => zone).values()];
   return groups.flatMap(({ id, replicas }) => {
     if (replicas.length !== wanted)
       return `group ${id} has ${replicas.length} of ${wanted} replicas`;

@@ -90,11 +90,7 @@ export class RecoveryCheck {
   }
 
   #replicas(): Map<GroupId, DataReplica[]> {
-    const groups = new Map<GroupId, DataReplica[]>();
-    for (const held of dataReplicasOf(this.#world)) {
-      groups.getOrInsert(held.replica.group, []).push(held);
-    }
-    return groups;
+    return Map.groupBy(dataReplicasOf(this.#world), ({ replica }) => replica.group);
   }
 
   #note(held: DataReplica, states: readonly Shard['state'][]): void {

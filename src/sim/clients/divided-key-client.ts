@@ -10,7 +10,15 @@ import { Operator } from '../faults/operator.ts';
 import type { SimRandom } from '../random.ts';
 import type { World } from '../world.ts';
 import type { Client } from './client.ts';
-import { type Answer, isAnswered, isDone, parsed, type Requests, requestOf } from './requests.ts';
+import {
+  type Answer,
+  ensureTable,
+  isAnswered,
+  isDone,
+  parsed,
+  type Requests,
+  requestOf,
+} from './requests.ts';
 
 const TableName = 'tickets';
 const IndexName = 'by-phase';
@@ -163,13 +171,7 @@ export class DividedKeyClient implements Client {
 
   /** A cluster refuses the index until it is upgraded. */
   async #createTable(random: SimRandom): Promise<void> {
-    const found = await this.#requests.call('DescribeTable', { TableName }, random);
-    if (!isAnswered(found)) return;
-    if (found.error !== undefined) await this.#requests.call('CreateTable', TABLE, random);
-    else {
-      const { Table } = parsed<{ readonly Table: { readonly TableStatus: string } }>(found);
-      this.#hasTable ||= Table.TableStatus === 'ACTIVE';
-    }
+    if (await ensureTable(this.#requests, TABLE, random)) this.#hasTable = true;
   }
 }
 

@@ -4,7 +4,14 @@ import { indexDefinition, tableDefinition } from '../definitions.ts';
 import type { SimRandom } from '../random.ts';
 import type { World } from '../world.ts';
 import type { Client } from './client.ts';
-import { type Ending, isAnswered, isDone, parsed, type Requests } from './requests.ts';
+import {
+  type Ending,
+  isAnswered,
+  isDone,
+  parsed,
+  type Requests,
+  tableStatusIn,
+} from './requests.ts';
 
 const TableName = 'expiring';
 /** Items have the same time in both attributes, and the table changes between them. */
@@ -61,8 +68,7 @@ export class ExpiryClient implements Client {
     await this.#send('CreateTable', random, table);
     const found = await this.#send('DescribeTable', random, {});
     if (!isDone(found)) return this.#requests.sleep(1_000);
-    const { Table } = parsed<{ readonly Table: { readonly TableStatus: string } }>(found);
-    this.#hasTable ||= Table.TableStatus === 'ACTIVE';
+    this.#hasTable ||= tableStatusIn(found) === 'ACTIVE';
   }
 
   async #switch(random: SimRandom): Promise<void> {

@@ -1,9 +1,4 @@
-import {
-  type CheckResult,
-  checkLinearizable,
-  type Model,
-  type Operation,
-} from '../check/linearizability.ts';
+import { checkLinearizable, type Model, type Operation } from '../check/linearizability.ts';
 import {
   COUNTER,
   REGISTER,
@@ -179,7 +174,9 @@ class History<State, Input, Output> {
   ): readonly string[] {
     return [...this.#operations].flatMap(([key, operations]) => {
       const called = needed(this.#withCalls(operations));
-      return faultOf(key, checkLinearizable(this.#model, called)) ?? [];
+      const result = checkLinearizable(this.#model, called);
+      if (result.kind === 'illegal') return `[D1] ${key} is not linearizable:\n${result.window}`;
+      return result.kind === 'unknown' ? `[D1] ${key}: too many states to tell` : [];
     });
   }
 
@@ -199,17 +196,6 @@ class History<State, Input, Output> {
       const calledAt = calls.get(this.#markOf(operation) ?? '') ?? EVER;
       return calledAt < operation.returnedAt ? { ...operation, calledAt } : operation;
     });
-  }
-}
-
-function faultOf(key: string, result: CheckResult): string | undefined {
-  switch (result.kind) {
-    case 'illegal':
-      return `[D1] ${key} is not linearizable:\n${result.window}`;
-    case 'unknown':
-      return `[D1] ${key}: too many states to tell`;
-    default:
-      return undefined;
   }
 }
 

@@ -3,7 +3,14 @@ import { indexDefinition, tableDefinition } from '../definitions.ts';
 import type { Item } from '../items.ts';
 import type { SimRandom } from '../random.ts';
 import type { Client } from './client.ts';
-import { type Answer, isAnswered, parsed, type Requests, requestOf } from './requests.ts';
+import {
+  type Answer,
+  ensureTable,
+  isAnswered,
+  parsed,
+  type Requests,
+  requestOf,
+} from './requests.ts';
 
 const TableName = 'owned';
 const IndexName = 'by-owner';
@@ -91,13 +98,7 @@ export class IndexReader implements Client {
   }
 
   async #createTable(random: SimRandom): Promise<void> {
-    const found = await this.#requests.call('DescribeTable', { TableName }, random);
-    if (!isAnswered(found)) return;
-    if (found.error !== undefined) await this.#requests.call('CreateTable', TABLE, random);
-    else {
-      const { Table } = parsed<{ readonly Table: { readonly TableStatus: string } }>(found);
-      this.#hasTable = Table.TableStatus === 'ACTIVE';
-    }
+    this.#hasTable = await ensureTable(this.#requests, TABLE, random);
   }
 }
 

@@ -243,3 +243,22 @@ export function uuid(random: SimRandom): string {
 function isRefusal({ error }: ApiResponse): boolean {
   return error === 'ThrottlingException';
 }
+
+/** Whether the table is active. A missing one is created, so that a later call finds it. */
+export async function ensureTable(
+  requests: Requests,
+  definition: { readonly TableName: string },
+  random: SimRandom,
+): Promise<boolean> {
+  const found = await requests.call('DescribeTable', { TableName: definition.TableName }, random);
+  if (isAnswered(found) && found.error !== undefined)
+    await requests.call('CreateTable', definition, random);
+  return tableStatusIn(found) === 'ACTIVE';
+}
+
+/** The status of the table in a response to DescribeTable, if that has succeeded. */
+export function tableStatusIn(ending: Ending): string | undefined {
+  return isDone(ending)
+    ? parsed<{ Table: { TableStatus: string } }>(ending).Table.TableStatus
+    : undefined;
+}

@@ -2,7 +2,15 @@ import { tableDefinition } from '../definitions.ts';
 import type { SimRandom } from '../random.ts';
 import type { Client } from './client.ts';
 import type { Histories } from './histories.ts';
-import { assertDone, type Ending, isAnswered, parsed, type Requests } from './requests.ts';
+import {
+  type Answer,
+  assertDone,
+  type Ending,
+  isAnswered,
+  parsed,
+  type Requests,
+  tableStatusIn,
+} from './requests.ts';
 
 /** The interval at which the client checks the state of a table, in milliseconds. */
 const POLL_MS = 200;
@@ -49,7 +57,7 @@ export class TableClient implements Client {
     if (!isAnswered(made)) return false;
     // The first attempt was successful, but its response was lost.
     if (made.error !== IN_USE) assertDone(made);
-    return this.#becomes(table, random, ({ status }) => status === 'ACTIVE');
+    return this.#becomes(table, random, (described) => tableStatusIn(described) === 'ACTIVE');
   }
 
   async #fill(table: string, random: SimRandom): Promise<boolean> {
@@ -87,18 +95,12 @@ export class TableClient implements Client {
   async #becomes(
     table: string,
     random: SimRandom,
-    isIt: (found: {
-      readonly status: string | undefined;
-      readonly error: string | undefined;
-    }) => boolean,
+    isIt: (described: Answer) => boolean,
   ): Promise<boolean> {
     for (let waitedMs = 0; waitedMs < TIMEOUT_MS; waitedMs += POLL_MS) {
       const ending = await this.#ask('DescribeTable', table, random);
       if (!isAnswered(ending)) return false;
-      const { error } = ending;
-      const status =
-        error === undefined ? parsed<TableDescription>(ending).Table.TableStatus : undefined;
-      if (isIt({ status, error })) return true;
+      if (isIt(ending)) return true;
       await this.#requests.sleep(POLL_MS);
     }
     return false;
@@ -107,8 +109,4 @@ export class TableClient implements Client {
   #ask(operation: string, table: string, random: SimRandom, more: object = {}): Promise<Ending> {
     return this.#requests.call(operation, { TableName: table, ...more }, random);
   }
-}
-
-interface TableDescription {
-  readonly Table: { readonly TableStatus: string };
 }

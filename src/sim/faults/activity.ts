@@ -104,17 +104,16 @@ export class Activity {
   /** Writes all items of all tables once. Resolves with the writes that failed, in words. */
   async writeAll(): Promise<string[]> {
     const machine = this.#machine();
-    const failed: string[] = [];
     for (const table of this.#tables(machine)) {
       for (let key = 0; key < KEYS; key++) {
         let kind: string | undefined;
         for (let left = ATTEMPTS; left > 0 && kind !== 'written'; left--) {
           kind = await this.#add(machine, table, `k${key}`);
         }
-        if (kind !== 'written') return [...failed, `k${key} of ${table.spec.name}: ${kind}`];
+        if (kind !== 'written') return [`k${key} of ${table.spec.name}: ${kind}`];
       }
     }
-    return failed;
+    return [];
   }
 
   #machine(): Machine {

@@ -231,33 +231,21 @@ function onOldSegment(
 
 /**
  * Lets one transfer of the log write to or read from a wrong sector. This does not happen during a start, in which it would look
- * like the end of the log.
+ * like the end of the log. It happens within a certain time or never, and the fault is counted when it happens.
  */
 function onWrongSector(context: FaultContext, kind: Transfer['kind']): boolean {
-  const { machine, random } = context;
+  const { machine, random, until, happened } = context;
   if (!isUp(machine)) return false;
   const { disk, starts } = machine;
   const path = random.pick(logOf(machine));
   const position = SECTOR_BYTES * random.below(disk.content(path).length / SECTOR_BYTES);
-  return lieOnce(context, (transfer) => {
+  const once = (transfer: Transfer) => {
     if (machine.starts !== starts || transfer.kind !== kind || transfer.path !== path) {
       return undefined;
     }
-    return { ...transfer, position };
-  });
-}
-
-/** Changes one transfer within a certain time. The fault is counted when it happens. */
-function lieOnce(
-  { machine: { disk }, until, happened }: FaultContext,
-  lie: (transfer: Transfer) => Transfer | undefined,
-): boolean {
-  const once = (transfer: Transfer) => {
-    const other = lie(transfer);
-    if (other === undefined) return undefined;
     disk.lie = undefined;
     happened();
-    return other;
+    return { ...transfer, position };
   };
   disk.lie = once;
   until(10_000, () => {

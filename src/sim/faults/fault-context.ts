@@ -44,6 +44,11 @@ export function both(a: string, b: string): readonly Way[] {
   ];
 }
 
+/** All ways from and to a machine. */
+export function waysOf(world: World, name: string): readonly Way[] {
+  return world.others(name).flatMap((other) => both(name, other));
+}
+
 /** Returns a random group of the world, which may be that of the controller. */
 export function someGroup({ random, world }: FaultContext): number {
   const groups = world.map?.groups ?? [];

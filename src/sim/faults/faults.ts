@@ -3,7 +3,7 @@ import type { SimRandom } from '../random.ts';
 import type { World } from '../world.ts';
 import { COMPACTION } from './compaction.ts';
 import { DAMAGE, DISK_FAULTS } from './disk-faults.ts';
-import { type Fault, type FaultContext, HOLD_MS, type Way } from './fault-context.ts';
+import { type Fault, type FaultContext, HOLD_MS } from './fault-context.ts';
 import { HOST_FAULTS } from './host-faults.ts';
 import { KEY_FAULTS } from './key-faults.ts';
 import { MEMBER_FAULTS } from './member-faults.ts';
@@ -199,7 +199,7 @@ export class Faults {
         this.#down.add(which);
         this.#later(ms, () => this.#down.delete(which));
       },
-      cut: (ways: readonly Way[], ms = random.between(...HOLD_MS)) => {
+      cut: (ways, ms = random.between(...HOLD_MS)) => {
         for (const [from, to] of ways) world.network.cut(from, to);
         const mend = () => {
           if (this.#isHeld) this.#until(HELD_MS, mend);

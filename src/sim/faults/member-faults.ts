@@ -1,6 +1,6 @@
 import { hexU32 } from '../../base/bytes/index.ts';
 import { type GroupId, type NodeName, replicaNodesOf } from '../../state/controller/index.ts';
-import { both, type Fault, type FaultContext } from './fault-context.ts';
+import { type Fault, type FaultContext, waysOf } from './fault-context.ts';
 import { PROCESS_FAULTS } from './process-faults.ts';
 
 /** The time after which groups that left join again, in milliseconds. */
@@ -68,10 +68,7 @@ export const MEMBER_FAULTS = {
     later(random.between(...CUT_AFTER_MS), () => {
       const name = isNewcomer ? move.to : world.leader(move.group)?.name;
       if (name === undefined) return;
-      cut(
-        world.others(name).flatMap((other) => both(name, other)),
-        random.between(...CUT_MS),
-      );
+      cut(waysOf(world, name), random.between(...CUT_MS));
       happened();
     });
     return false;

@@ -1,5 +1,12 @@
 import type { Weather } from '../network.ts';
-import { both, type Fault, type FaultContext, HOLD_MS, someGroup } from './fault-context.ts';
+import {
+  both,
+  type Fault,
+  type FaultContext,
+  HOLD_MS,
+  someGroup,
+  waysOf,
+} from './fault-context.ts';
 
 const WEATHER_MS = [1_000, 10_000] as const;
 
@@ -18,10 +25,7 @@ export const NETWORK_FAULTS = {
     if (!leader) return false;
     // Sometimes the cut is long, so that the leader must find out by itself that it does not lead any more.
     const ms = random.once(4) ? random.between(4_000, 12_000) : undefined;
-    cut(
-      world.others(leader.name).flatMap((b) => both(leader.name, b)),
-      ms,
-    );
+    cut(waysOf(world, leader.name), ms);
     // The leader's next entries are then still being written to the disk when another leader replaces them.
     if (random.once(2)) leader.stallDisk(random.between(1_000, 6_000));
     return true;
@@ -81,7 +85,7 @@ export const NETWORK_FAULTS = {
   /** Machines become slow one after the other, and recover in another order (F14). FoundationDB calls this swizzle-clogging. */
   swizzle: ({ world, names, random, later, until }) => {
     for (const slow of names.filter(() => !random.once(4))) {
-      const ways = world.others(slow).flatMap((each) => both(slow, each));
+      const ways = waysOf(world, slow);
       const ms = random.between(50, 1_000);
       later(random.between(0, 3_000), () => {
         for (const [from, to] of ways) world.network.clog(from, to, ms);
@@ -129,15 +133,10 @@ function weather(
   change: Partial<Omit<Weather, 'lossAt'>>,
 ): boolean {
   const { network } = world;
+  const calm = Object.fromEntries(Object.keys(change).map((key) => [key, 0]));
   network.weather = { ...network.weather, ...change };
   until(random.between(...WEATHER_MS), () => {
-    network.weather = { ...network.weather, ...zeroed(change) };
+    network.weather = { ...network.weather, ...calm };
   });
   return true;
-}
-
-function zeroed<T extends object>(change: T): { [Key in keyof T]: number } {
-  return Object.fromEntries(Object.keys(change).map((key) => [key, 0])) as {
-    [Key in keyof T]: number;
-  };
 }

@@ -62,15 +62,12 @@ export class Operator {
   constructor(
     world: World,
     random: SimRandom,
-    {
-      newMachines,
-      replaceAfterMs,
-    }: { readonly newMachines: number; readonly replaceAfterMs: number },
+    options: { readonly newMachines: number; readonly replaceAfterMs: number },
   ) {
     this.#world = world;
     this.#random = random;
-    this.#newMachines = newMachines;
-    this.#replaceAfterMs = replaceAfterMs;
+    this.#newMachines = options.newMachines;
+    this.#replaceAfterMs = options.replaceAfterMs;
   }
 
   get isIdle(): boolean {

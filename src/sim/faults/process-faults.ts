@@ -1,6 +1,6 @@
 import { FLOOR_LEVEL } from '../../base/levels/index.ts';
 import type { Machine } from '../machine.ts';
-import { both, type Fault, type FaultContext, HOLD_MS, someGroup } from './fault-context.ts';
+import { type Fault, type FaultContext, HOLD_MS, someGroup, waysOf } from './fault-context.ts';
 
 /**
  * The duration of a suspension, in milliseconds. After the short one, the others continue as before. After the long one, they have
@@ -87,7 +87,7 @@ export const PROCESS_FAULTS = {
     if (isOther || !isUp(machine)) return false;
     const untilMs = random.between(0, 2_000);
     const ms = random.below(4) > 0 ? random.between(...NAP_MS) : random.between(...SLEEP_MS);
-    const ways = world.others(name).flatMap((other) => both(name, other));
+    const ways = waysOf(world, name);
     cut(ways, untilMs + ms);
     later(untilMs, () => {
       if (!isUp(machine) || world.machines.some(({ process }) => process?.isSuspended)) return;

@@ -1,4 +1,4 @@
-import { both, type Fault, type Way } from './fault-context.ts';
+import { type Fault, type Way, waysOf } from './fault-context.ts';
 import { Processors } from './processors.ts';
 
 /** The duration of these faults, in milliseconds. Queues need some time to grow. */
@@ -19,9 +19,7 @@ export const SLOWNESS = {
   /** One direction between two machines, or every link of a machine, has little bandwidth (F48). */
   'slow-link': ({ world, name, other, random, until }) => {
     if (name === other) return false;
-    const ways: readonly Way[] = random.once(2)
-      ? [[name, other]]
-      : world.others(name).flatMap((each) => both(name, each));
+    const ways: readonly Way[] = random.once(2) ? [[name, other]] : waysOf(world, name);
     const limit = (bytesPerSecond: number | undefined) => {
       for (const [from, to] of ways) world.network.limit(from, to, bytesPerSecond);
     };

@@ -173,12 +173,9 @@ export class Checks {
 
   /** The machine of the world on which the process runs. The processes of clients have none. */
   #machineOf(process: SimProcess): Machine | undefined {
-    if (!this.#owners.has(process))
-      this.#owners.set(
-        process,
-        this.#world.machines.find((one) => one.process === process),
-      );
-    const machine = this.#owners.get(process);
+    const machine = this.#owners.getOrInsertComputed(process, () =>
+      this.#world.machines.find((one) => one.process === process),
+    );
     return machine?.process === process ? machine : undefined;
   }
 

@@ -72,11 +72,9 @@ export class Maps {
     const { number } = map;
     if (!number) return;
     const sum = checksumOf(map);
-    const known = this.#sums.get(number) ?? sum;
-    if (known !== sum) {
+    if (this.#sums.getOrInsert(number, sum) !== sum) {
       throw new InvariantError(`[S3] there are two maps with the number ${number}`);
     }
-    this.#sums.set(number, sum);
   }
 
   #checkGroup(map: ClusterMap, group: GroupRecord): void {
@@ -126,9 +124,8 @@ export class Maps {
       );
     }
     const where = `${id} ${node} ${incarnation}`;
-    const known = this.#replicas.get(replica) ?? where;
+    const known = this.#replicas.getOrInsert(replica, where);
     if (known !== where) throw broken('C6', map, `replica ${replica} is of ${known}, and ${where}`);
-    this.#replicas.set(replica, where);
   }
 }
 

@@ -1,4 +1,4 @@
-import type { LedgerItem } from '../backups/ledger.ts';
+import { itemsText, type LedgerItem } from '../backups/ledger.ts';
 import { isDone, type Requests, requestOf } from '../clients/requests.ts';
 import type { SimRandom } from '../random.ts';
 import type { World } from '../world.ts';
@@ -24,7 +24,7 @@ export class ReferenceWriter {
   readonly #requests: Requests;
   readonly #random: SimRandom;
   readonly #states: State[] = [];
-  #values: Record<TableName, Map<string, number>> = { left: new Map(), right: new Map() };
+  #values: Record<TableName, Map<string, LedgerItem>> = { left: new Map(), right: new Map() };
   #writes = 0;
   #writing: Promise<void> | undefined;
   #isWanted = false;
@@ -53,7 +53,7 @@ export class ReferenceWriter {
   async relearn(since: number): Promise<void> {
     for (const table of TABLES) {
       const { Items } = await scan(this.#requests, table, this.#random);
-      this.#values[table] = new Map(Items.map(({ pk, n }) => [pk.S, Number(n.N)]));
+      this.#values[table] = new Map(Items.map((item) => [item.pk.S, item]));
     }
     this.#record(since, this.#world.time.wall);
   }
@@ -85,9 +85,10 @@ export class ReferenceWriter {
     const n = ++this.#writes;
     const pk = `k${n % KEYS}`;
     const tables = this.#random.once(3) ? TABLES : [this.#random.pick(TABLES)];
+    const Item = { pk: { S: pk }, n: { N: `${n}` } };
     const puts = tables.map((TableName) => ({
       TableName,
-      Item: { pk: { S: pk }, n: { N: `${n}` } },
+      Item,
       ConditionExpression: 'attribute_not_exists(n) OR n <= :n',
       ExpressionAttributeValues: { ':n': { N: `${n}` } },
     }));
@@ -102,7 +103,7 @@ export class ReferenceWriter {
       await this.#requests.sleep(100);
     }
     if (!this.#isRecorded) return;
-    for (const table of tables) this.#values[table].set(pk, n);
+    for (const table of tables) this.#values[table].set(pk, Item);
     this.#record(sentAt, this.#world.time.wall);
   }
 
@@ -110,17 +111,10 @@ export class ReferenceWriter {
   #record(from: number, until: number): void {
     const last = this.#states.at(-1);
     if (last) last.until = until;
-    const textFor = (table: TableName) => canonicalText([...this.#values[table]]);
+    const textFor = (table: TableName) => itemsText([...this.#values[table].values()]);
     const items = { left: textFor('left'), right: textFor('right') };
     this.#states.push({ items, from, until: Number.POSITIVE_INFINITY });
   }
-}
-
-function canonicalText(values: readonly (readonly [string, number])[]): string {
-  return values
-    .map(([pk, n]) => `${pk}=${n}`)
-    .sort()
-    .join();
 }
 
 export function scan(requests: Requests, TableName: string, random: SimRandom) {

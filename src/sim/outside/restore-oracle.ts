@@ -47,19 +47,11 @@ export class RestoreOracle {
   #restores = 0;
 
   constructor(
-    {
-      world,
-      requests,
-      truth,
-      random,
-      count,
-    }: {
-      readonly world: World;
-      readonly requests: Requests;
-      readonly truth: ReferenceWriter;
-      readonly random: SimRandom;
-      readonly count: (what: string) => void;
-    },
+    world: World,
+    requests: Requests,
+    truth: ReferenceWriter,
+    random: SimRandom,
+    count: (what: string) => void,
     store: StoreAccess['store'],
   ) {
     this.#world = world;

@@ -3,6 +3,7 @@ import type { BuggifySite } from '../../base/ports/index.ts';
 import { definitionFor } from '../backups/ledger.ts';
 import { isDone, Requests } from '../clients/requests.ts';
 import { increment } from '../counts.ts';
+import { errorText } from '../faults/exits.ts';
 import { InvariantError } from '../invariants/raft-invariants.ts';
 import { SimRandom } from '../random.ts';
 import { SimBuggify } from '../run/buggify.ts';
@@ -72,7 +73,7 @@ export async function runOutsideWorld(options: OutsideOptions): Promise<OutsideR
   const count = (what: string, times = 1) => increment(occurred, `outside: ${what}`, times);
   const requests = new Requests(world);
   const truth = new ReferenceWriter(world, requests, new SimRandom(seed, 'writer'));
-  const offers = new RestoreOracle({ world, requests, truth, random, count }, store.plain);
+  const offers = new RestoreOracle(world, requests, truth, random, count, store.plain);
   const witnesses = new StreamClockCheck(world, requests, random);
   const day = {
     world,
@@ -109,7 +110,7 @@ export async function runOutsideWorld(options: OutsideOptions): Promise<OutsideR
     await world.settle(truth.pause());
   } catch (error) {
     outcome = error instanceof InvariantError ? 'correctness' : 'crash';
-    wrong.push(error instanceof Error ? (error.stack ?? error.message) : String(error));
+    wrong.push(errorText(error));
   }
   for (const { reason } of world.allMachines.flatMap(({ exits }) => exits)) {
     wrong.unshift(`a process has ended: ${reason}`);

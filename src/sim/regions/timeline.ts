@@ -1,3 +1,4 @@
+import { wait } from '../../base/ports/index.ts';
 import { increment } from '../counts.ts';
 import type { VirtualTime } from '../virtual-time.ts';
 
@@ -17,7 +18,7 @@ export class RunTimeline {
   }
 
   pause(ms: number): Promise<void> {
-    return new Promise((resolve) => this.#time.after(ms, resolve));
+    return wait(this.#time, ms);
   }
 
   note(text: string): void {
