@@ -5,6 +5,7 @@ import { CompactItem, Layout, pack, type StoredItem } from '../../item/index.ts'
 import { hasRule } from '../../rules/index.ts';
 import { isNameKey, LAYOUT_RANGE, layoutIdIn, layoutKey, nameKey } from '../keys.ts';
 import { ABBREVIATED_BYTES_MAX, NameDictionary, namesOf } from '../name-dictionary.ts';
+import { pairsIn } from '../pairs.ts';
 import {
   type Abbreviation,
   encodeCompactValue,
@@ -92,13 +93,11 @@ export class LayoutDictionary implements Layouts {
     this.#tables.clear();
     this.#bytes = 0;
     this.#nameBytes = 0;
-    const cursor = state.range(LAYOUT_RANGE);
-    for (let pair = cursor.next(); pair; pair = cursor.next()) {
+    for (const pair of pairsIn(state, LAYOUT_RANGE)) {
       const reader = new ByteReader(pair.value);
       if (isNameKey(pair.key)) this.#holdName(layoutIdIn(pair.key), pair.value);
       else this.#hold(layoutIdIn(pair.key), reader.varint(), reader.raw(reader.remaining));
     }
-    cursor.close();
   }
 
   /** The stored value of an item of the table, in the form that the group's level has. */

@@ -1,5 +1,6 @@
 import type { Reader, Write } from '../../../storage/engine/index.ts';
 import { storagePlace } from '../../item/index.ts';
+import { firstPairIn } from '../pairs.ts';
 import type { ShardSettings } from '../shards/settings.ts';
 import type { Layouts } from '../stored-value.ts';
 import { changeEntry, entriesFromSetting, entryIn } from './entries.ts';
@@ -48,9 +49,7 @@ export class ExpiryIndex {
     this.#schedules.clear();
     for (const shard of shards) this.review(shard);
     for (let id = 0; ; id++) {
-      const cursor = state.range({ ...entriesFromSetting(id), keysOnly: true });
-      const pair = cursor.next();
-      cursor.close();
+      const pair = firstPairIn(state, { ...entriesFromSetting(id), keysOnly: true });
       if (!pair) return;
       const entry = entryIn(pair.key);
       id = entry.id;

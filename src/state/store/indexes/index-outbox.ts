@@ -2,6 +2,7 @@ import { fromLatin1, readU32, readU64, toLatin1 } from '../../../base/bytes/inde
 import { InvariantError } from '../../../base/invariant/index.ts';
 import type { Reader, Write } from '../../../storage/engine/index.ts';
 import { PENDING_RANGE, pendingKey } from '../keys.ts';
+import { pairsIn } from '../pairs.ts';
 import {
   type ChangedIndex,
   changedItem,
@@ -169,9 +170,8 @@ export class IndexOutbox {
   restore(state: Reader, since: number): void {
     this.#tables.clear();
     this.#size = { ...EMPTY };
-    const cursor = state.range({ ...PENDING_RANGE, keysOnly: true });
-    for (let pair = cursor.next(); pair; pair = cursor.next()) this.#noteStored(pair.key, since);
-    cursor.close();
+    for (const pair of pairsIn(state, { ...PENDING_RANGE, keysOnly: true }))
+      this.#noteStored(pair.key, since);
   }
 
   add(

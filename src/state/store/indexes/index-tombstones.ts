@@ -7,6 +7,7 @@ import {
 } from '../../../base/bytes/index.ts';
 import type { Reader, Write } from '../../../storage/engine/index.ts';
 import { removedBefore, removedKey } from '../keys.ts';
+import { firstPairIn } from '../pairs.ts';
 
 /**
  * A message with entries for a global index is refused when it is applied this long after its sender asked for the group's session time, in
@@ -46,10 +47,8 @@ export class IndexTombstones {
   restore(state: Reader): void {
     this.#from = removedBefore(0).from;
     this.#first = undefined;
-    const cursor = state.range(removedBefore(LAST_PERIOD));
-    const pair = cursor.next();
+    const pair = firstPairIn(state, removedBefore(LAST_PERIOD));
     if (pair) this.#first = readU32(pair.key, 1);
-    cursor.close();
   }
 
   /** The version with which the entry was removed lately. 0: it was not. */
@@ -70,9 +69,7 @@ export class IndexTombstones {
     const period = this.#periodOf(time);
     for (let one = oldestLive(period); one <= period; one++) {
       const { to } = removedBefore(one + 1);
-      const cursor = state.range({ from: removedKey(one, first), to, keysOnly: true });
-      const next = cursor.next();
-      cursor.close();
+      const next = firstPairIn(state, { from: removedKey(one, first), to, keysOnly: true });
       if (next && compareBytes(next.key, removedKey(one, last)) <= 0) return true;
     }
     return false;
@@ -89,9 +86,7 @@ export class IndexTombstones {
     const prefixes: Uint8Array[] = [];
     const [id, { to }] = [new ByteWriter(4).u32(table).take(), removedBefore(LAST_PERIOD)];
     for (let from = this.#from; this.#first !== undefined; ) {
-      const cursor = state.range({ from, to, keysOnly: true });
-      const pair = cursor.next();
-      cursor.close();
+      const pair = firstPairIn(state, { from, to, keysOnly: true });
       if (!pair) break;
       const period = readU32(pair.key, 1);
       const prefix = removedKey(period, id);
@@ -106,9 +101,11 @@ export class IndexTombstones {
   /** The session time at which the period of the oldest record begins. Undefined: there is no record. */
   oldestTime(state: Reader): number | undefined {
     if (this.#first === undefined) return undefined;
-    const cursor = state.range({ ...removedBefore(LAST_PERIOD), from: this.#from, keysOnly: true });
-    const pair = cursor.next();
-    cursor.close();
+    const pair = firstPairIn(state, {
+      ...removedBefore(LAST_PERIOD),
+      from: this.#from,
+      keysOnly: true,
+    });
     return pair && readU32(pair.key, 1) * this.#lifeMs;
   }
 

@@ -9,6 +9,7 @@ import {
   splitStorageKey,
 } from '../../item/index.ts';
 import { itemKey, storageKeyOf } from '../keys.ts';
+import { pairsIn } from '../pairs.ts';
 import { countEntries, type IndexSizes, noEntries } from '../shards/index-sizes.ts';
 import type { ShardSettings } from '../shards/settings.ts';
 import { type Layouts, openStoredValue } from '../stored-value.ts';
@@ -90,16 +91,4 @@ interface IndexedShard {
   readonly table: number;
   readonly settings: Pick<ShardSettings, 'localIndexes'>;
   readonly indexSizes: IndexSizes | undefined;
-}
-
-export function* pairsIn(
-  state: Reader,
-  range: Range,
-): Iterable<{ key: Uint8Array; value: Uint8Array }> {
-  const cursor = state.range(range);
-  try {
-    for (let pair = cursor.next(); pair; pair = cursor.next()) yield pair;
-  } finally {
-    cursor.close();
-  }
 }

@@ -2,6 +2,7 @@ import { invariant } from '../../../base/invariant/index.ts';
 import type { Reader, WantedRange } from '../../../storage/engine/index.ts';
 import type { SegmentId } from '../keys.ts';
 import { journalBlocksAfter } from '../keys.ts';
+import { pairsIn } from '../pairs.ts';
 import { placesIn, type RecordPlace } from './record.ts';
 import type { Segment } from './segment.ts';
 
@@ -25,16 +26,11 @@ export function* blocksAfter(
   let next = position + 1;
   // A reader that keeps up needs only the tail.
   if (!tail || next < tail.first.position) {
-    const cursor = state.range(journalBlocksAfter(segment, position));
-    try {
-      for (let pair = cursor.next(); pair; pair = cursor.next()) {
-        const block = blockOf(pair.value, false);
-        invariant(block.first.position <= next, `the journal lacks the record ${next}`);
-        next = block.last.position + 1;
-        yield block;
-      }
-    } finally {
-      cursor.close();
+    for (const pair of pairsIn(state, journalBlocksAfter(segment, position))) {
+      const block = blockOf(pair.value, false);
+      invariant(block.first.position <= next, `the journal lacks the record ${next}`);
+      next = block.last.position + 1;
+      yield block;
     }
   }
   const end = tail?.first.position ?? segment.last + 1;

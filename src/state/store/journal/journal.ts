@@ -11,6 +11,7 @@ import {
   type SegmentId,
   segmentKey,
 } from '../keys.ts';
+import { pairsIn } from '../pairs.ts';
 import { GroupClock } from './group-clock.ts';
 import { type Change, layoutsIn, placesIn, recordBytesMax, writeRecord } from './record.ts';
 import {
@@ -233,10 +234,7 @@ export class Journal {
     const time = times?.u64() ?? 0;
     this.#trimmedTime = times?.u64() ?? 0;
     this.clock.read(time, times);
-    const cursor = state.range(SEGMENT_RANGE);
-    for (let pair = cursor.next(); pair; pair = cursor.next())
-      this.#hold(decodeSegment(pair.value));
-    cursor.close();
+    for (const pair of pairsIn(state, SEGMENT_RANGE)) this.#hold(decodeSegment(pair.value));
   }
 
   /** A flush writes the segments that have changed since the last one, however many there are. */

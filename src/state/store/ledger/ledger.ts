@@ -11,6 +11,7 @@ import type { StoragePlace } from '../../item/index.ts';
 import type { AttemptId, ItemId } from '../attempt.ts';
 import { CachedRecords } from '../cached-records.ts';
 import { FLOORS_KEY, LEDGER_RANGE, ledgerKey } from '../keys.ts';
+import { pairsIn } from '../pairs.ts';
 import {
   type ItemRecord,
   isPrepared,
@@ -169,13 +170,11 @@ export class Ledger {
       const floor = readFloor(floors);
       this.raise(floor, 0, floor.lifeMs);
     }
-    const cursor = state.range(LEDGER_RANGE);
-    for (let pair = cursor.next(); pair; pair = cursor.next()) {
+    for (const pair of pairsIn(state, LEDGER_RANGE)) {
       const record = readRecord(new ByteReader(pair.value));
       this.#cached.restored(record);
       this.put(record);
     }
-    cursor.close();
     this.onChange();
   }
 

@@ -1,8 +1,8 @@
 import { equalBytes, toHex } from '../../../base/bytes/index.ts';
 import { storagePlace } from '../../item/index.ts';
 import { entriesFromSetting, entryIn, entryOf } from '../expiry/entries.ts';
-import { pairsIn } from '../indexes/local-indexes.ts';
 import { itemKey, storageKeyOf } from '../keys.ts';
+import { pairsIn } from '../pairs.ts';
 import type { Query } from './query.ts';
 
 /**

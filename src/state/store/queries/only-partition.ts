@@ -1,6 +1,7 @@
 import type { Hash64 } from '../../../base/bytes/index.ts';
 import { compareHash, storagePlace } from '../../item/index.ts';
 import { storageKeyOf } from '../keys.ts';
+import { firstPairIn } from '../pairs.ts';
 import type { Query } from './query.ts';
 
 /** The hash of a shard's partition key, if all its items have the same one. It reads only the first and the last key. */
@@ -9,11 +10,8 @@ export function onlyPartitionOf(id: number): Query<Hash64 | undefined> {
     const shard = shards.get(id);
     if (!shard) return undefined;
     const [first, last] = [false, true].map((reverse) => {
-      const cursor = state.range({ ...shards.range(shard), reverse, keysOnly: true });
-      const pair = cursor.next();
-      const hash = pair && storagePlace(storageKeyOf(pair.key)).hash;
-      cursor.close();
-      return hash;
+      const pair = firstPairIn(state, { ...shards.range(shard), reverse, keysOnly: true });
+      return pair && storagePlace(storageKeyOf(pair.key)).hash;
     });
     return first && last && compareHash(first, last) === 0 ? first : undefined;
   };

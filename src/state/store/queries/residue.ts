@@ -3,6 +3,7 @@ import type { Reader } from '../../../storage/engine/index.ts';
 import { entriesFromSetting } from '../expiry/entries.ts';
 import { isRetired } from '../expiry/expiry-index.ts';
 import type { GroupState } from '../group-state.ts';
+import { firstPairIn } from '../pairs.ts';
 import type { Shard } from '../shards/shards.ts';
 import type { Query } from './query.ts';
 
@@ -80,9 +81,7 @@ function retiredExpiryEntries({ expiry, shards }: GroupState): Watch[] {
     .filter(({ id, table }) => isRetired(id, shards.all(table)))
     .map(({ id }) => (_, state) => {
       const [{ from }, { from: to }] = [entriesFromSetting(id), entriesFromSetting(id + 1)];
-      const cursor = state.range({ from, to, keysOnly: true });
-      const isLeft = cursor.next() !== undefined;
-      cursor.close();
+      const isLeft = firstPairIn(state, { from, to, keysOnly: true }) !== undefined;
       return isLeft ? { what: 'the entries of a time to live that was disabled' } : undefined;
     });
 }

@@ -1,7 +1,8 @@
 import type { StoredItem } from '../../item/index.ts';
 import { addToContents, type Contents, itemHashIn, noContents } from '../contents.ts';
-import { indexFaults, pairsIn } from '../indexes/local-indexes.ts';
+import { indexFaults } from '../indexes/local-indexes.ts';
 import { storageKeyOf } from '../keys.ts';
+import { pairsIn } from '../pairs.ts';
 import { takeItems } from '../sections/items.ts';
 import type { ShardPart } from '../sections/shard-part.ts';
 import type { ShardRange } from '../shards/shards.ts';
@@ -13,13 +14,8 @@ export function itemsOf(id: number): Query<Iterable<{ readonly key: Uint8Array }
   return function* ({ shards, layouts }, state) {
     const shard = shards.get(id);
     if (!shard) return;
-    const cursor = state.range(shards.range(shard));
-    try {
-      for (let pair = cursor.next(); pair; pair = cursor.next()) {
-        yield { key: storageKeyOf(pair.key), ...decodeStoredValue(pair.value, layouts) };
-      }
-    } finally {
-      cursor.close();
+    for (const pair of pairsIn(state, shards.range(shard))) {
+      yield { key: storageKeyOf(pair.key), ...decodeStoredValue(pair.value, layouts) };
     }
   };
 }
@@ -30,11 +26,9 @@ export function recount(id: number): Query<Contents> {
     const contents = noContents();
     const shard = shards.get(id);
     if (!shard) return contents;
-    const cursor = state.range(shards.range(shard));
-    for (let pair = cursor.next(); pair; pair = cursor.next()) {
+    for (const pair of pairsIn(state, shards.range(shard))) {
       addToContents(contents, itemHashIn(storageKeyOf(pair.key)), pair.value);
     }
-    cursor.close();
     return contents;
   };
 }

@@ -6,6 +6,7 @@ import type { Reader, Write } from '../../../storage/engine/index.ts';
 import type { StoragePlace } from '../../item/index.ts';
 import { CachedRecords } from '../cached-records.ts';
 import { SESSION_RANGE, SESSION_TIME_KEY, sessionKey } from '../keys.ts';
+import { pairsIn } from '../pairs.ts';
 
 /** A deadline may lie at most this far ahead, and a session is kept this long after its last deadline, in milliseconds. */
 export const DEADLINE_AHEAD_MAX_MS = 60_000;
@@ -117,8 +118,7 @@ export class Sessions {
     this.#bytes = 0;
     const time = state.get(SESSION_TIME_KEY);
     this.#time = time ? new ByteReader(time).u64() : 0;
-    const cursor = state.range(SESSION_RANGE);
-    for (let pair = cursor.next(); pair; pair = cursor.next()) {
+    for (const pair of pairsIn(state, SESSION_RANGE)) {
       const router = new ByteReader(pair.key, 1).u64();
       const session = decodeSession(pair.value);
       session.version = {};
@@ -126,7 +126,6 @@ export class Sessions {
       this.#sessions.set(router, session);
       for (const [, answer] of session.answers.entries()) this.#count(answer, 1);
     }
-    cursor.close();
   }
 
   advanceTime(proposed: number): void {

@@ -11,6 +11,7 @@ import {
 } from '../../item/index.ts';
 import { type Contents, noContents, readContents, writeContents } from '../contents.ts';
 import { CONFIG_KEY, itemKey, SHARD_RANGE, shardKey } from '../keys.ts';
+import { pairsIn } from '../pairs.ts';
 import type { ChangeReaders } from './change-log.ts';
 import { type Cut, NO_CUTS, readCuts, writeCuts } from './cut-list.ts';
 import { allUnlisted } from './expiry-backfill.ts';
@@ -134,9 +135,7 @@ export class Shards {
     this.#sums = new ShardSums(this.#shards);
     const config = state.get(CONFIG_KEY);
     this.#config = config ? new ByteReader(config).u64() : 0;
-    const cursor = state.range(SHARD_RANGE);
-    for (let pair = cursor.next(); pair; pair = cursor.next()) this.#hold(decodeShard(pair.value));
-    cursor.close();
+    for (const pair of pairsIn(state, SHARD_RANGE)) this.#hold(decodeShard(pair.value));
   }
 
   get(id: number): Shard | undefined {
