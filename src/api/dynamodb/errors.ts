@@ -118,3 +118,13 @@ export function shortErrorName(name: ErrorName): string {
   const short = name.replace(/Exception$/, '');
   return short === 'Validation' || short === 'Throttling' ? `${short}Error` : short;
 }
+
+/** Returns what `step` returns, or the ApiError that it throws. Any other error is a bug, and is thrown on. */
+export function orApiError<T>(step: () => T): T | ApiError {
+  try {
+    return step();
+  } catch (error) {
+    if (error instanceof ApiError) return error;
+    throw error;
+  }
+}

@@ -16,7 +16,7 @@ import {
 import { defaultArn, shownArn } from '../arn.ts';
 import type { Call } from '../call.ts';
 import { isTableName } from '../decode/table-name.ts';
-import { ApiError } from '../errors.ts';
+import { ApiError, orApiError } from '../errors.ts';
 
 /** The parts of a table on which rights depend. */
 export type ProtectedTable = Pick<TableSpec, 'name' | 'tags' | 'policy'>;
@@ -104,17 +104,9 @@ export function mayUseStream(
   const { caller, budget, access } = call;
   if (caller === undefined) return true;
   const arn = `${arnOf(table.name, undefined)}/stream/${label}`;
-  const rights = rightsOf(
-    caller,
-    `dynamodb:${access.actions[0]}`,
-    arn,
-    table.policy,
-    budget,
-    policy,
-  );
-  return (
-    (typeof rights === 'string' ? rights : decide(call, rights, table, ALL_OF_ITEMS)) === 'allowed'
-  );
+  const action = `dynamodb:${access.actions[0]}` as const;
+  const rights = rightsOf(caller, action, arn, table.policy, budget, policy);
+  return decide(call, rights, table, ALL_OF_ITEMS) === 'allowed';
 }
 
 /**
@@ -139,7 +131,7 @@ export function authorizeItems(
     const rights =
       kept ?? rightsOf(caller, `dynamodb:${action}`, arn, guard.policy, budget, streamPolicy);
     if (kept === undefined && rights !== 'too-costly') KEPT.set(caller, guard, key, rights);
-    const verdict = typeof rights === 'string' ? rights : decide(call, rights, guard, ALL_OF_ITEMS);
+    const verdict = decide(call, rights, guard, ALL_OF_ITEMS);
     if (verdict === 'allowed' || (guard !== table && verdict.startsWith('not-allowed'))) continue;
     throw denial(call, caller, action, arn, verdict);
   }
@@ -190,13 +182,7 @@ export function authorizeBucket(
 
 /** Whether a check passes that throws its denial. */
 export function isAuthorized(check: () => void): boolean {
-  try {
-    check();
-    return true;
-  } catch (error) {
-    if (error instanceof ApiError) return false;
-    throw error;
-  }
+  return !(orApiError(check) instanceof ApiError);
 }
 
 /** Asks without refusing the request, and without the facts of any item. */
@@ -208,16 +194,17 @@ export function isAllowed(
 ): boolean {
   if (call.caller === undefined) return true;
   const rights = keptRights(call, call.caller, action, table, index);
-  return (typeof rights === 'string' ? rights : decide(call, rights, table)) === 'allowed';
+  return decide(call, rights, table) === 'allowed';
 }
 
 /** Each partition key is decided by itself, so that one which is allowed never carries others with it (Z2). */
 function decide(
   call: CallerContext,
-  rights: Exclude<Rights, AccessDecision>,
+  rights: Rights,
   table: ProtectedTable,
   given: RequestContext = {},
 ): AccessDecision {
+  if (typeof rights === 'string') return rights;
   const { leadingKeys } = given;
   const facts: RequestContext = {
     source: call.source,

@@ -1,6 +1,6 @@
 import { concatBytes, utf8 } from '../../../base/bytes/index.ts';
 import { afterString } from '../../../state/item/index.ts';
-import { ApiError } from '../errors.ts';
+import { ApiError, orApiError } from '../errors.ts';
 import { isObject, type JsonObject, parseBody } from './json.ts';
 import { type ItemPlaces, parseBodyWithItems } from './packed-items.ts';
 import { ENTRIES_MAX } from './request-limits.ts';
@@ -56,7 +56,7 @@ export async function parseBodyInTurns(
       (places && parseBodyWithItems(text, places, path.length)) ?? parseBody(text, path.length);
     // Every object at this depth is replaced, so that no object of the client can pass for a stand-in.
     rest.push(body.subarray(copied, start), utf8(`{"at":${members.length}}`));
-    members.push(decodeMember(shape, json));
+    members.push(new DecodedMember(orApiError(() => shape.decode(json, 'value'))));
     copied = end;
     bytes += text.length;
     if (bytes < TURN_BYTES) continue;
@@ -67,15 +67,6 @@ export async function parseBodyInTurns(
   const json = parseBody(concatBytes(rest));
   putBack(json, path, members);
   return json;
-}
-
-function decodeMember(shape: Shape<unknown>, json: JsonObject): DecodedMember {
-  try {
-    return new DecodedMember(shape.decode(json, 'value'));
-  } catch (error) {
-    if (error instanceof ApiError) return new DecodedMember(error);
-    throw error;
-  }
 }
 
 /** Yields where each object begins and ends that lies within so many containers. It stops early if the JSON is not valid. */

@@ -2,7 +2,7 @@ import type { Table } from '../../../state/controller/index.ts';
 import { type Condition, type Item, type JsonList, pathsOf } from '../../../state/item/index.ts';
 import type { Call } from '../call.ts';
 import { type Cost, sumOfCosts } from '../encode/capacity.ts';
-import { ApiError, validationError } from '../errors.ts';
+import { ApiError, orApiError, validationError } from '../errors.ts';
 import { topLevelNamesOfNested } from '../expression/condition-paths.ts';
 import { costOf, furtherPartitions } from '../plan/page.ts';
 import {
@@ -99,22 +99,15 @@ const NO_INDEX = 'The table does not have the specified index';
  * name), or cannot be read as requested.
  */
 export function findSource(table: Table, { index }: Target, consistent: boolean): Source {
-  const source = indexOf(table, index);
+  const source = orApiError(() => sourceOf(table, index, false));
+  if (source instanceof ApiError)
+    throw source.message.startsWith(NO_INDEX) ? validationError(NO_INDEX) : source;
   // Also refuses an index whose key has more attributes.
   keyOf(source);
   if (consistent && isGlobal(source)) {
     throw validationError('Strongly consistent read is not supported on Global Secondary Indexes');
   }
   return source;
-}
-
-function indexOf(table: Table, name: string | undefined): Source {
-  try {
-    return sourceOf(table, name, false);
-  } catch (error) {
-    if (!(error instanceof ApiError) || !error.message.startsWith(NO_INDEX)) throw error;
-    throw validationError(NO_INDEX);
-  }
 }
 
 function refusePathsIntoKeys(source: Source, where: Condition | undefined): void {

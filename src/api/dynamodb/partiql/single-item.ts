@@ -3,7 +3,7 @@ import type { Table } from '../../../state/controller/index.ts';
 import type { ItemKey } from '../../../state/item/index.ts';
 import type { Call } from '../call.ts';
 import { type Cost, readUnits, writeCost } from '../encode/capacity.ts';
-import { ApiError, validationError } from '../errors.ts';
+import { ApiError, orApiError, validationError } from '../errors.ts';
 import { keyOfKey } from '../plan/key.ts';
 import { failureError } from '../plan/table.ts';
 import { authorizeStatement } from './authorize-statement.ts';
@@ -50,8 +50,8 @@ export function planItem(
   authorizeStatement(call, request, table, options.returnsOld);
   if (request.kind === 'select') return planRead(call, request, table, options.consistent);
   const planned = planWrite(request, table, options.returnsOld);
-  const error = errorOf(planned.check);
-  if (error) return { kind: 'refused', error, namesTable: true };
+  const error = orApiError(planned.check);
+  if (error instanceof ApiError) return { kind: 'refused', error, namesTable: true };
   return {
     kind: 'ready',
     table,
@@ -94,14 +94,4 @@ function planRead(
       };
     },
   };
-}
-
-function errorOf(check: () => void): ApiError | undefined {
-  try {
-    check();
-    return undefined;
-  } catch (error) {
-    if (error instanceof ApiError) return error;
-    throw error;
-  }
 }

@@ -15,7 +15,7 @@ import { accept, attributeMap, attributeValue, refuseFaulty } from '../decode/at
 import { map, optional, required, structure } from '../decode/collections.ts';
 import { type Decoded, oneOf, string } from '../decode/shape.ts';
 import { memberTableName } from '../decode/table-name.ts';
-import { ApiError, validationError } from '../errors.ts';
+import { ApiError, orApiError, validationError } from '../errors.ts';
 import { parseCondition } from '../expression/condition.ts';
 import { parseUpdate } from '../expression/update.ts';
 import { checkParameters, placeholdersOf } from '../plan/expressions.ts';
@@ -172,12 +172,9 @@ function refuseEmptyIndexKeys(table: Table, update: Update): void {
     if (one.kind !== 'set' || one.path.length > 1 || one.value.kind !== 'value') continue;
     const { value } = one.value;
     if ((value.type === 'S' || value.type === 'B') && value.value.length === 0) {
-      try {
-        refuseIndexKeys(table, new Map([[one.path[0], value]]));
-      } catch (error) {
-        if (!(error instanceof ApiError)) throw error;
+      const error = orApiError(() => refuseIndexKeys(table, new Map([[one.path[0], value]])));
+      if (error instanceof ApiError)
         throw validationError(wordedForExpression(error.message, update));
-      }
     }
   }
 }

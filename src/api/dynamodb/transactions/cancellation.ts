@@ -1,7 +1,13 @@
 import type { CancellationReason } from '../../../cluster/router/index.ts';
 import { JsonBody } from '../encode/body.ts';
 import { memberError } from '../encode/member-error.ts';
-import { ApiError, CancellationError, shortErrorName, validationError } from '../errors.ts';
+import {
+  ApiError,
+  CancellationError,
+  orApiError,
+  shortErrorName,
+  validationError,
+} from '../errors.ts';
 import { conditionFailed } from '../plan/write.ts';
 
 const NONE = new JsonBody().member('Code', 'None').finish();
@@ -32,10 +38,7 @@ const EMPTY_KEY = /cannot contain an empty (string|binary) value/;
 
 /** Runs a check of an action's keys against its table. Returns the error if it cancels the transaction, and throws it otherwise. */
 export function orKeyError<T>(check: () => T): T | ApiError {
-  try {
-    return check();
-  } catch (error) {
-    if (error instanceof ApiError && !EMPTY_KEY.test(error.message)) return error;
-    throw error;
-  }
+  const checked = orApiError(check);
+  if (checked instanceof ApiError && EMPTY_KEY.test(checked.message)) throw checked;
+  return checked;
 }
