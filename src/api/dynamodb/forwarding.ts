@@ -6,7 +6,7 @@ import type { Call } from './call.ts';
 import { parseBody } from './decode/json.ts';
 import { isTableName } from './decode/table-name.ts';
 import { ApiError, ERRORS, type ErrorName, validationError } from './errors.ts';
-import { failureError, tableNotFound } from './plan/table.ts';
+import { presentTable, tableNotFound } from './plan/table.ts';
 import { refuseIfLate } from './table-calls.ts';
 
 /** The route to the region for which a request is signed, if that is a peer of this one. */
@@ -51,9 +51,7 @@ export function forwarded(call: Call, { region, send }: Forwarding): Promise<Uin
   const name = tableNameIn(parameters);
   const body = forPeer(parameters, { ...call.arnScope, region }) ?? utf8Text(call.body);
   const answer = async () => {
-    const found = await call.database.catalogue.describeTable(name);
-    if ('kind' in found && found.kind !== 'no-table') throw failureError(found);
-    const table = 'spec' in found ? found : undefined;
+    const table = await presentTable(call, name);
     const guarded = table?.spec ?? { name, tags: [] };
     authorizeTable(call, guarded, factsOf(parameters));
     if (action) authorize(call, action, guarded);

@@ -1,4 +1,10 @@
-import type { GlobalIndexSpec, KeyAttribute, Table } from '../../state/controller/index.ts';
+import type {
+  GlobalIndexSpec,
+  KeyAttribute,
+  Table,
+  TableSpec,
+} from '../../state/controller/index.ts';
+import { decodeKeyValue, type Item, splitStorageKey } from '../../state/item/index.ts';
 
 export function keyAttributes(table: Table): readonly KeyAttribute[] {
   const { partitionKey, sortKey } = table.spec;
@@ -18,4 +24,15 @@ export function indexedAttributes(table: Table) {
     ...localIndexes.map(({ sortKey }) => sortKey),
     ...globalIndexes.flatMap(definedBy),
   ];
+}
+
+/** The key attributes of the item that has this storage key. */
+export function keyOfStorageKey(
+  { partitionKey, sortKey }: Pick<TableSpec, 'partitionKey' | 'sortKey'>,
+  key: Uint8Array,
+): Item {
+  const { partition, sort } = splitStorageKey(key);
+  const attributes = new Map([[partitionKey.name, decodeKeyValue(partition, partitionKey.type)]]);
+  if (sortKey) attributes.set(sortKey.name, decodeKeyValue(sort, sortKey.type));
+  return attributes;
 }

@@ -68,7 +68,7 @@ import type { Operation } from './request/operation.ts';
 /**
  * - `built`: does what DynamoDB does, with the exceptions in `notes`.
  * - `empty`: responds as for an account that uses nothing of the feature.
- * - `unbuiltEntry`: refused with a ValidationException that names docs/compatibility.md.
+ * - `later`: refused with a ValidationException that names docs/compatibility.md.
  */
 export type OperationState = 'built' | 'empty' | 'later';
 
@@ -89,7 +89,7 @@ export interface OperationEntry extends OperationTraits {
   readonly state: OperationState;
   readonly notes: string;
   readonly access: Access;
-  /** Undefined if, and only if, the state is `unbuiltEntry`. */
+  /** Undefined if, and only if, the state is `later`. */
   readonly operation: Operation | undefined;
 }
 
@@ -145,10 +145,6 @@ function transaction(operation: Operation, kind: Kind, notes?: string): Operatio
 
 function empty(operations: readonly Operation[], kind: Kind): OperationEntry[] {
   return operations.map((operation) => entry(operation.name, 'empty', kind, operation));
-}
-
-function unbuiltEntry(name: string, kind = MANAGE): OperationEntry {
-  return entry(name, 'later', kind);
 }
 
 /**
@@ -215,7 +211,7 @@ export const OPERATIONS: readonly OperationEntry[] = [
   built(updateTimeToLive, MANAGE, 'Items are deleted [within seconds](ttl.md).'),
   ...empty(ABSENT_FROM_ACCOUNT, ACCOUNT),
   ...empty(ABSENT_FROM_TABLES, DESCRIBE),
-  unbuiltEntry('DescribeKinesisStreamingDestination', DESCRIBE),
+  entry('DescribeKinesisStreamingDestination', 'later', DESCRIBE),
   ...[
     'CreateGlobalTable',
     'DisableKinesisStreamingDestination',
@@ -224,7 +220,7 @@ export const OPERATIONS: readonly OperationEntry[] = [
     'UpdateGlobalTableSettings',
     'UpdateKinesisStreamingDestination',
     'UpdateTableReplicaAutoScaling',
-  ].map((name) => unbuiltEntry(name)),
+  ].map((name) => entry(name, 'later', MANAGE)),
 ];
 
 /** The operations that DynamoDB lacks, and that only Flotilla's own commands send. They need the rights of DynamoDB's actions. */

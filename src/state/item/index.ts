@@ -163,6 +163,7 @@ export {
   type WholeItems,
   WRITE_UNIT_BYTES,
 } from './secondary-index.ts';
+export { isSet } from './sets.ts';
 export {
   CONTAINER_BYTES,
   countZeros,

@@ -19,7 +19,7 @@ import type { Call } from '../call.ts';
 import { type Shape, string } from '../decode/shape.ts';
 import { jsonBytes } from '../encode/body.ts';
 import { ApiError, type ErrorName, validationError } from '../errors.ts';
-import { describedTable, failureError } from '../plan/table.ts';
+import { describedTable, presentTable } from '../plan/table.ts';
 import { type Operation, operation, type Replay } from '../request/operation.ts';
 
 // Helpers that the backup operations share.
@@ -109,14 +109,6 @@ export function tableToBackUp(call: Call, name: string): Promise<Table> {
     if (!(error instanceof ApiError) || error.name !== 'ResourceNotFoundException') throw error;
     throw new ApiError('TableNotFoundException', `Table not found: ${name}`);
   });
-}
-
-/** Undefined if there is no table of this name. */
-export async function presentTable({ database }: Call, name: string): Promise<Table | undefined> {
-  const found = await database.catalogue.describeTable(name);
-  if ('spec' in found) return found;
-  if (found.kind === 'no-table') return undefined;
-  throw failureError(found);
 }
 
 /**

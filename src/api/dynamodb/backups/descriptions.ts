@@ -1,8 +1,8 @@
 import type { BackupEntry, FoundBackup } from '../../../cluster/backups/index.ts';
-import type { TableSpec } from '../../../state/controller/index.ts';
 import type { ArnScope } from '../../policy/index.ts';
 import { tableArn } from '../arn.ts';
 import { describeTable, describeVectorIndex } from '../encode/table-description.ts';
+import type { Units } from '../plan/throughput.ts';
 import { backupArn } from './calls.ts';
 
 export function describeBackupDetails(
@@ -45,10 +45,7 @@ export function describeFoundBackup(
   ) as Readonly<Record<string, unknown>>;
   const picked = (from: object, ...names: readonly string[]) =>
     Object.fromEntries(Object.entries(from).filter(([name]) => names.includes(name)));
-  const units = ({
-    readCapacity,
-    writeCapacity,
-  }: Pick<TableSpec, 'readCapacity' | 'writeCapacity'>) => ({
+  const units = ({ readCapacity, writeCapacity }: Units) => ({
     ReadCapacityUnits: readCapacity,
     WriteCapacityUnits: writeCapacity,
   });

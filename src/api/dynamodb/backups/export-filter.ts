@@ -48,9 +48,8 @@ export function planExportFilter(
     text === undefined
       ? undefined
       : parseCondition('KeyConditionExpression', text, placeholders).condition;
-  const input = { ...given, ConditionalOperator: undefined, AttributesToGet: undefined };
-  const filter = planFilter(input, undefined, placeholders);
-  const { projection, nestedHeads } = planProjection(input, placeholders);
+  const filter = planFilter(given, undefined, placeholders);
+  const { projection, nestedHeads } = planProjection(given, placeholders);
   placeholders.requireAllUsed();
   const source = sourceOf(table, undefined, undefined);
   const hash = key && hashToHex(queryRange(source, keyConditionsOf(key)).partition.hash);

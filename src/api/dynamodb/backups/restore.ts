@@ -21,11 +21,12 @@ import { checkEncryption } from '../plan/encryption.ts';
 import { globalIndex, planIndexThroughput } from '../plan/global-indexes.ts';
 import { checkIndexes, planProjection } from '../plan/index-projection.ts';
 import { localIndexes } from '../plan/local-indexes.ts';
+import { presentTable } from '../plan/table.ts';
 import { planMaximum, planSettings, settingsParameters } from '../plan/table-settings.ts';
-import { capacity, throughput } from '../plan/throughput.ts';
+import { NO_UNITS, planUnits, refuseUnits, throughput } from '../plan/throughput.ts';
 import { checkVectorIndexes, planVectorIndex, vectorIndex } from '../plan/vector-indexes.ts';
 import { tableIn } from '../table-calls.ts';
-import { backupArn, backupsFor, presentTable } from './calls.ts';
+import { backupArn, backupsFor } from './calls.ts';
 
 /** The parameters with which both kinds of restore change the new table. */
 export const restoreParameters = {
@@ -105,10 +106,7 @@ function overridden(source: TableSpec, overrides: Overrides): TableSpec {
     SSESpecificationOverride: SSESpecification,
   } = overrides;
   const isOnDemand = billingMode === 'PAY_PER_REQUEST';
-  if (isOnDemand && units)
-    throw invalidValue(
-      'Neither ReadCapacityUnits nor WriteCapacityUnits can be specified when BillingMode is PAY_PER_REQUEST',
-    );
+  if (isOnDemand) refuseUnits(units);
   const { localIndexes: _, globalIndexes: __, ...bare } = source;
   const local = keptLocalIndexes(source, overrides);
   const global = [
@@ -116,29 +114,12 @@ function overridden(source: TableSpec, overrides: Overrides): TableSpec {
     ...keptVectorIndexes(source, overrides),
   ];
   checkVectorIndexes({ ...bare, billingMode, globalIndexes: global });
-  const readCapacity = units
-    ? capacity('ReadCapacityUnits', units.ReadCapacityUnits)
-    : isOnDemand
-      ? 0
-      : source.readCapacity;
-  const writeCapacity = units
-    ? capacity('WriteCapacityUnits', units.WriteCapacityUnits)
-    : isOnDemand
-      ? 0
-      : source.writeCapacity;
+  const { readCapacity, writeCapacity } = planUnits(units, isOnDemand ? NO_UNITS : source);
   if (!isOnDemand && readCapacity === 0)
     throw invalidValue(
       'ProvisionedThroughputOverride must be specified when BillingModeOverride is PROVISIONED',
     );
-  const { encryption } = planSettings(
-    {
-      SSESpecification,
-      TableClass: undefined,
-      OnDemandThroughput: undefined,
-      WarmThroughput: undefined,
-    },
-    billingMode,
-  );
+  const { encryption } = planSettings({ SSESpecification }, billingMode);
   return {
     ...bare,
     billingMode,

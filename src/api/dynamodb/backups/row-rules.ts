@@ -18,8 +18,7 @@ const conditionShape = structure('Row', {
 export const ROW_RULES: RowRules = {
   plan(table, item, members = {}) {
     try {
-      const given = conditionShape.decode(members, 'field');
-      const parameters = { ...given, Expected: undefined, ConditionalOperator: undefined };
+      const parameters = conditionShape.decode(members, 'field');
       checkParameters(parameters, ['ConditionExpression'], []);
       const { condition, nestedHeads } = planOverwrite(parameters, { ok: true, value: item });
       refuseNestedKeys(table, nestedHeads);

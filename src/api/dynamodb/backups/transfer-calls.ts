@@ -10,7 +10,8 @@ import { optional, required } from '../decode/collections.ts';
 import { integer, oneOf, string } from '../decode/shape.ts';
 import { isTableName } from '../decode/table-name.ts';
 import { ApiError, validationError } from '../errors.ts';
-import { authorizeStored, presentTable } from './calls.ts';
+import { presentTable } from '../plan/table.ts';
+import { authorizeStored } from './calls.ts';
 
 // The parts that the operations on exports, imports and bulk puts share.
 

@@ -1,3 +1,4 @@
+import { validationError } from '../errors.ts';
 import {
   lengthAtLeast,
   lengthAtMost,
@@ -201,3 +202,14 @@ export function structure<F extends Fields>(javaName: string, fields: F): Shape<
 }
 
 const JAVA_PACKAGE = 'com.amazonaws.dynamodb.v20120810';
+
+/** Refuses a request that lacks the member with this message, before any constraint is checked. */
+export function requiring<I>(member: keyof I, message: string, input: Shape<I>): Shape<I> {
+  return {
+    ...input,
+    check(value, path, violations) {
+      if (value[member] === undefined) throw validationError(message);
+      input.check(value, path, violations);
+    },
+  };
+}

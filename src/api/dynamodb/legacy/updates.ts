@@ -1,4 +1,10 @@
-import type { AttributeValue, Path, Projection, UpdateAction } from '../../../state/item/index.ts';
+import {
+  type AttributeValue,
+  isSet,
+  type Path,
+  type Projection,
+  type UpdateAction,
+} from '../../../state/item/index.ts';
 import { accept } from '../decode/attributes.ts';
 import { invalidValue } from '../errors.ts';
 import { attributeName } from './names.ts';
@@ -47,10 +53,6 @@ function addAction(path: Path, value: AttributeValue): UpdateAction {
       second: { kind: 'value', value },
     },
   };
-}
-
-function isSet({ type }: AttributeValue): boolean {
-  return type === 'SS' || type === 'NS' || type === 'BS';
 }
 
 /** Translates AttributesToGet. Throws ValidationException. */

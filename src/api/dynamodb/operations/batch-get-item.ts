@@ -92,7 +92,7 @@ export const batchGetItem = operation('BatchGetItem', input, async (parameters, 
   for (const [tableName, request] of requests) {
     traceTable(call, tableName);
     count += request.Keys.length;
-    plans.set(tableName, { keys: request.Keys.map(acceptKey), planned: plan(request) });
+    plans.set(tableName, { keys: request.Keys.map((key) => accept(key)), planned: plan(request) });
   }
   // DynamoDB finds equal keys without their table, and so before the errors that follow.
   const refuse = (error: unknown): never => {
@@ -128,10 +128,6 @@ function hasDuplicates(keys: readonly Item[]): boolean {
   const canonicalKey = (key: Item) =>
     attributeMapText(new Map([...key].sort(([a], [b]) => (a < b ? -1 : 1))));
   return new Set(keys.map(canonicalKey)).size < keys.length;
-}
-
-function acceptKey(key: Parsed<Item>): Item {
-  return accept(key);
 }
 
 /** Refuses older parameters beside expressions, even if these are for other tables. */

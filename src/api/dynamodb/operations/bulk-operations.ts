@@ -5,7 +5,7 @@ import type { ClusterMap, Table, TransferJob } from '../../../state/controller/i
 import { type ArnScope, DEFAULT_ARN_SCOPE } from '../../policy/index.ts';
 import { authorizeAccount, authorizeBucket, authorizeItems } from '../access/authorize.ts';
 import { refuseOtherAccounts, tableNameOfArn } from '../arn.ts';
-import { backupOperation, backupsFor, presentTable } from '../backups/calls.ts';
+import { backupOperation, backupsFor } from '../backups/calls.ts';
 import { describeUsage } from '../backups/row-rules.ts';
 import {
   beginTransfer,
@@ -22,17 +22,12 @@ import { list, optional, required, structure } from '../decode/collections.ts';
 import { type Decoded, integer, oneOf, string } from '../decode/shape.ts';
 import { tableName } from '../decode/table-name.ts';
 import { ApiError, validationError } from '../errors.ts';
-import { COMPRESSIONS, FORMATS, keysOfRows } from './imports.ts';
+import { presentTable, tableNotFound } from '../plan/table.ts';
+import { bucketLocation, COMPRESSIONS, FORMATS, keysOfRows } from './imports.ts';
 
 const ARN = /^arn:aws[a-z-]*:dynamodb:[^:]*:[^:]*:bulk-operation\/(\d{14}-[\da-f]{8})$/;
 const PAGE_SIZE = 10;
 const REPORTS = { ERROR: 'errors', CONDITION_CHECK_FAILURE: 'condition-check-failures' } as const;
-
-const bucketLocation = {
-  S3BucketOwner: shared.owner,
-  S3Bucket: shared.bucket,
-  S3KeyPrefix: shared.prefix,
-};
 
 const input = structure('StartBulkPutItemsInput', {
   ClientToken: shared.token,
@@ -160,11 +155,7 @@ function writable({ level }: ClusterMap, name: string, table: Table | undefined)
     throw validationError(
       `StartBulkPutItems needs level ${levelFor('bulk-puts')}: finish the upgrade of the cluster`,
     );
-  if (!table || table.status === 'DELETING')
-    throw new ApiError(
-      'ResourceNotFoundException',
-      `Requested resource not found: Table: ${name} not found`,
-    );
+  if (!table || table.status === 'DELETING') throw tableNotFound(name);
   if (table.status !== 'ACTIVE' || table.spec.globalIndexes?.some(({ filled }) => filled))
     throw new ApiError(
       'ResourceInUseException',

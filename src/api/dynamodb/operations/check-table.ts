@@ -8,7 +8,7 @@ import { jsonBytes } from '../encode/body.ts';
 import { ApiError, validationError } from '../errors.ts';
 import { checkEncryption } from '../plan/encryption.ts';
 import { bindPolicy, planPolicy } from '../plan/resource-policy.ts';
-import { failureError } from '../plan/table.ts';
+import { presentTable } from '../plan/table.ts';
 import { settingsParameters } from '../plan/table-settings.ts';
 import { planTags, tagKey, tagList } from '../plan/tags.ts';
 import { operation } from '../request/operation.ts';
@@ -38,9 +38,7 @@ const input = structure('FlotillaCheckTableInput', {
  */
 export const checkTable = operation('FlotillaCheckTable', input, async (parameters, call) => {
   const { name, tags } = planTable(parameters);
-  const found = await call.database.catalogue.describeTable(name);
-  if ('kind' in found && found.kind !== 'no-table') throw failureError(found);
-  let table: ProtectedTable = 'spec' in found ? found.spec : { name, tags };
+  let table: ProtectedTable = (await presentTable(call, name))?.spec ?? { name, tags };
   authorizeTable(call, table);
   for (const [Call, one] of parameters.Calls.entries()) {
     try {

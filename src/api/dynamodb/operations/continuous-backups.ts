@@ -17,13 +17,7 @@ import {
   wholeSeconds,
 } from '../../../cluster/backups/index.ts';
 import { recordWith, type Table } from '../../../state/controller/index.ts';
-import {
-  authorizeStored,
-  backupOperation,
-  backupsFor,
-  presentTable,
-  tableToBackUp,
-} from '../backups/calls.ts';
+import { authorizeStored, backupOperation, backupsFor, tableToBackUp } from '../backups/calls.ts';
 import { isBeforeOffered } from '../backups/export-times.ts';
 import { replayRestore, restoreParameters, restoreTable } from '../backups/restore.ts';
 import type { Call } from '../call.ts';
@@ -32,6 +26,7 @@ import { boolean, integer, string, timestamp } from '../decode/shape.ts';
 import { managedTableName } from '../decode/table-name.ts';
 import { ApiError, validationError } from '../errors.ts';
 import { tableNameOf } from '../plan/resource.ts';
+import { presentTable } from '../plan/table.ts';
 import { tableIn } from '../table-calls.ts';
 
 /** Tools such as Terraform describe the recovery of every table, and should not wait for a store that hangs. Milliseconds. */

@@ -5,14 +5,13 @@ import {
   type TableId,
 } from '../../../state/controller/index.ts';
 import { authorize } from '../access/authorize.ts';
-import { presentTable } from '../backups/calls.ts';
 import type { Call } from '../call.ts';
 import { optional, required, structure } from '../decode/collections.ts';
 import { integer, oneOf, string } from '../decode/shape.ts';
 import { managedTableName } from '../decode/table-name.ts';
 import { jsonBytes } from '../encode/body.ts';
 import { ApiError } from '../errors.ts';
-import { failureError, tableNotFound } from '../plan/table.ts';
+import { failureError, presentTable, tableNotFound } from '../plan/table.ts';
 import { operation } from '../request/operation.ts';
 import { tableIn } from '../table-calls.ts';
 
@@ -99,11 +98,9 @@ export const listContributorInsights = operation(
 
 /** Authorizes the operation, and finds the table or the table with the entries of its global index. */
 async function idOf(call: Call, name: string, indexName: string | undefined): Promise<TableId> {
-  const found = await call.database.catalogue.describeTable(name);
-  if ('kind' in found && found.kind !== 'no-table') throw failureError(found);
-  const guarded = 'spec' in found ? found.spec : { name, tags: [] };
-  authorize(call, call.access.actions[0], guarded, undefined, indexName);
-  if (!('spec' in found)) throw tableNotFound(name);
+  const found = await presentTable(call, name);
+  authorize(call, call.access.actions[0], found?.spec ?? { name, tags: [] }, undefined, indexName);
+  if (!found) throw tableNotFound(name);
   if (indexName === undefined) return found.id;
   const index = found.spec.globalIndexes?.find((one) => one.name === indexName);
   if (index) return index.table;

@@ -6,19 +6,27 @@ import { boolean, type Decoded, oneOf, string } from '../decode/shape.ts';
 import { managedTableName } from '../decode/table-name.ts';
 import { jsonBytes } from '../encode/body.ts';
 import { describeTable } from '../encode/table-description.ts';
-import { ApiError, INVALID_VALUE, invalidValue, notBuilt, validationError } from '../errors.ts';
+import { ApiError, invalidValue, notBuilt, validationError } from '../errors.ts';
 import { definedBy } from '../key-attributes.ts';
 import { checkEncryption } from '../plan/encryption.ts';
 import { globalIndex, planGlobalIndexes } from '../plan/global-indexes.ts';
 import { checkIndexes } from '../plan/index-projection.ts';
-import { attributeDefinitions, keySchema, refuseDuplicateDefinitions } from '../plan/key-schema.ts';
+import {
+  attributeDefinitions,
+  FIRST_NOT_HASH,
+  keySchema,
+  refuseDuplicateDefinitions,
+  requireDefined,
+  SAME_KEY_NAMES,
+  SECOND_NOT_RANGE,
+} from '../plan/key-schema.ts';
 import { localIndexes, planLocalIndexes } from '../plan/local-indexes.ts';
 import { bindPolicy, planPolicy } from '../plan/resource-policy.ts';
 import { planNewStream, streamSpecification } from '../plan/stream.ts';
 import { failureError } from '../plan/table.ts';
 import { planSettings, settingsParameters } from '../plan/table-settings.ts';
 import { planTags, tagList } from '../plan/tags.ts';
-import { capacity, throughput } from '../plan/throughput.ts';
+import { planUnits, refuseUnits, throughput } from '../plan/throughput.ts';
 import { checkVectorIndexes, planVectorIndex, vectorIndex } from '../plan/vector-indexes.ts';
 import { operation } from '../request/operation.ts';
 import { ofTable } from '../request/parameters.ts';
@@ -90,7 +98,6 @@ type Definition = Pick<Parameters, 'TableName' | 'AttributeDefinitions' | 'KeySc
 
 /** The table that the parameters describe, without its policy. */
 export function planTable(parameters: Definition): TableSpec {
-  const { SSESpecification, TableClass, OnDemandThroughput, WarmThroughput } = parameters;
   const tags = planTags(parameters.Tags ?? []);
   const billing = planBilling(parameters);
   const spec = {
@@ -98,10 +105,7 @@ export function planTable(parameters: Definition): TableSpec {
     ...billing,
     ...planKey(parameters, billing.billingMode),
     deletionProtection: parameters.DeletionProtectionEnabled ?? false,
-    ...planSettings(
-      { SSESpecification, TableClass, OnDemandThroughput, WarmThroughput },
-      billing.billingMode,
-    ),
+    ...planSettings(parameters, billing.billingMode),
     stream: parameters.StreamSpecification && planNewStream(parameters.StreamSpecification),
     tags,
   };
@@ -113,22 +117,13 @@ function planBilling(
   parameters: Definition,
 ): Pick<TableSpec, 'billingMode' | 'readCapacity' | 'writeCapacity'> {
   const { BillingMode: billingMode = 'PROVISIONED', ProvisionedThroughput: units } = parameters;
-  if (billingMode === 'PAY_PER_REQUEST') {
-    if (units === undefined) return { billingMode, readCapacity: 0, writeCapacity: 0 };
-    throw invalidValue(
-      'Neither ReadCapacityUnits nor WriteCapacityUnits can be specified when BillingMode is PAY_PER_REQUEST',
-    );
-  }
-  if (units === undefined) {
+  if (billingMode === 'PAY_PER_REQUEST') refuseUnits(units);
+  else if (units === undefined) {
     throw invalidValue(
       'ReadCapacityUnits and WriteCapacityUnits must both be specified when BillingMode is PROVISIONED',
     );
   }
-  return {
-    billingMode,
-    readCapacity: capacity('ReadCapacityUnits', units.ReadCapacityUnits),
-    writeCapacity: capacity('WriteCapacityUnits', units.WriteCapacityUnits),
-  };
+  return { billingMode, ...planUnits(units) };
 }
 
 function planKey(
@@ -142,26 +137,17 @@ function planKey(
   if (first === undefined) throw validationError('Invalid KeySchema: it is empty');
   const sameName = second?.AttributeName === first.AttributeName;
 
-  if (!names.every((name) => types.has(name)) || (sameName && definitions.length === 1)) {
-    throw validationError(
-      second
-        ? 'Invalid KeySchema: Some index key attribute have no definition'
-        : `${INVALID_VALUE}Some index key attributes are not defined in AttributeDefinitions. ` +
-            `Keys: [${names.join(', ')}], AttributeDefinitions: [${[...types.keys()].join(', ')}]`,
-    );
+  if (
+    second &&
+    (!names.every((name) => types.has(name)) || (sameName && definitions.length === 1))
+  ) {
+    throw validationError('Invalid KeySchema: Some index key attribute have no definition');
   }
-  if (sameName) {
-    throw validationError(
-      'Both the Hash Key and the Range Key element in the KeySchema have the same name',
-    );
-  }
+  requireDefined(names, types);
+  if (sameName) throw validationError(SAME_KEY_NAMES);
   refuseDuplicateDefinitions(definitions);
-  if (first.KeyType !== 'HASH') {
-    throw validationError('Invalid KeySchema: The first KeySchemaElement is not a HASH key type');
-  }
-  if (second && second.KeyType !== 'RANGE') {
-    throw validationError('Invalid KeySchema: The second KeySchemaElement is not a RANGE key type');
-  }
+  if (first.KeyType !== 'HASH') throw validationError(FIRST_NOT_HASH);
+  if (second && second.KeyType !== 'RANGE') throw validationError(SECOND_NOT_RANGE);
   const keyAttribute = (name: string): KeyAttribute => ({ name, type: types.get(name) ?? 'S' });
   const key = {
     partitionKey: keyAttribute(first.AttributeName),

@@ -3,7 +3,7 @@ import { exportFolderOf, SECOND } from '../../../cluster/backups/index.ts';
 import type { ArnScope } from '../../policy/index.ts';
 import { authorizeBucket } from '../access/authorize.ts';
 import { defaultArn, tableArn } from '../arn.ts';
-import { authorizeStored, backupOperation, presentTable } from '../backups/calls.ts';
+import { authorizeStored, backupOperation } from '../backups/calls.ts';
 import { filterInJson, filterSpecification, planExportFilter } from '../backups/export-filter.ts';
 import { exportPeriod, exportTimestamp, unavailable } from '../backups/export-times.ts';
 import {
@@ -22,6 +22,7 @@ import {
 import { optional, required, structure } from '../decode/collections.ts';
 import { type Decoded, oneOf, string, timestamp } from '../decode/shape.ts';
 import { validationError } from '../errors.ts';
+import { presentTable } from '../plan/table.ts';
 
 const input = structure('ExportTableToPointInTimeInput', {
   TableArn: required(string({ min: 1, max: 1024 })),

@@ -15,7 +15,7 @@ import type { ArnScope } from '../../policy/index.ts';
 import { authorizeBucket, authorizeItems, isAuthorized } from '../access/authorize.ts';
 import { authorizePage } from '../access/items.ts';
 import { tableArn } from '../arn.ts';
-import { backupOperation, presentTable } from '../backups/calls.ts';
+import { backupOperation } from '../backups/calls.ts';
 import {
   beginTransfer,
   describedTransfer,
@@ -35,6 +35,7 @@ import { validationError } from '../errors.ts';
 import { checkEncryption } from '../plan/encryption.ts';
 import { globalIndex } from '../plan/global-indexes.ts';
 import { attributeDefinitions, keySchema } from '../plan/key-schema.ts';
+import { presentTable } from '../plan/table.ts';
 import { settingsParameters } from '../plan/table-settings.ts';
 import { throughput } from '../plan/throughput.ts';
 import { vectorIndex } from '../plan/vector-indexes.ts';
@@ -46,15 +47,15 @@ const columnName = string({
   pattern: ['[\\x20-\\x21\\x23-\\x2B\\x2D-\\x7E]*', /^[ !#-+\--~]*$/],
 });
 
+export const bucketLocation = {
+  S3BucketOwner: shared.owner,
+  S3Bucket: shared.bucket,
+  S3KeyPrefix: shared.prefix,
+};
+
 const input = structure('ImportTableInput', {
   ClientToken: shared.token,
-  S3BucketSource: required(
-    structure('S3BucketSource', {
-      S3BucketOwner: shared.owner,
-      S3Bucket: shared.bucket,
-      S3KeyPrefix: shared.prefix,
-    }),
-  ),
+  S3BucketSource: required(structure('S3BucketSource', bucketLocation)),
   InputFormat: required(oneOf('DYNAMODB_JSON', 'ION', 'CSV')),
   InputFormatOptions: optional(
     structure('InputFormatOptions', {

@@ -6,7 +6,7 @@ import {
   SECOND,
 } from '../../../cluster/backups/index.ts';
 import { authorizePage } from '../access/items.ts';
-import { authorizeStored, presentTable, withStoreTimeout } from '../backups/calls.ts';
+import { authorizeStored, withStoreTimeout } from '../backups/calls.ts';
 import { filterSpecification, planExportFilter } from '../backups/export-filter.ts';
 import { exportPeriod, unavailable } from '../backups/export-times.ts';
 import type { Call } from '../call.ts';
@@ -14,6 +14,7 @@ import { optional, required, structure } from '../decode/collections.ts';
 import { type Decoded, integer, string, timestamp } from '../decode/shape.ts';
 import { tableName } from '../decode/table-name.ts';
 import { JsonBody } from '../encode/body.ts';
+import { presentTable } from '../plan/table.ts';
 import { operation } from '../request/operation.ts';
 
 const RECORDS_MAX = 5_000;

@@ -102,10 +102,7 @@ export const searchVectors = operation('SearchVectors', input, (parameters, call
   checkParameters(parameters, ['ProjectionExpression', 'SearchConditionExpression'], []);
   const placeholders = placeholdersOf(parameters);
   const condition = source === undefined ? undefined : parseSearchCondition(source, placeholders);
-  const { projection } = planProjection(
-    { ...parameters, AttributesToGet: undefined },
-    placeholders,
-  );
+  const { projection } = planProjection(parameters, placeholders);
   placeholders.requireAllUsed();
 
   return withIndexedTable(call, parameters.TableName, name, async (table) => {

@@ -38,10 +38,7 @@ export const transactGetItems = operation('TransactGetItems', input, (parameters
     checkParameters(get, ['ProjectionExpression'], []);
     const key = accept(get.Key);
     const placeholders = placeholdersOf(get, 'transaction');
-    const { projection, nestedHeads } = planProjection(
-      { ...get, AttributesToGet: undefined },
-      placeholders,
-    );
+    const { projection, nestedHeads } = planProjection(get, placeholders);
     placeholders.requireAllUsed();
     return { name: get.TableName, key, projection, nestedHeads };
   });

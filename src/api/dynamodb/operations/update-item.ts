@@ -5,7 +5,7 @@ import { optional, required, structure } from '../decode/collections.ts';
 import { type Decoded, string } from '../decode/shape.ts';
 import { updatedTableName } from '../decode/table-name.ts';
 import type { Placeholders } from '../expression/placeholders.ts';
-import { parseUpdate } from '../expression/update.ts';
+import { type ParsedUpdate, parseUpdate } from '../expression/update.ts';
 import { attributeUpdates } from '../legacy/shapes.ts';
 import { updateOf } from '../legacy/updates.ts';
 import { checkParameters, placeholdersOf } from '../plan/expressions.ts';
@@ -87,13 +87,8 @@ function adaptMessage(
   return wordedForExpression(message, actions);
 }
 
-interface PlannedUpdate {
-  readonly actions: Update;
-  readonly nestedHeads: ReadonlySet<string>;
-}
-
 /** Without either parameter the update changes nothing, but still creates the item. */
-function planUpdate(parameters: Parameters, placeholders: Placeholders): PlannedUpdate {
+function planUpdate(parameters: Parameters, placeholders: Placeholders): ParsedUpdate {
   const { UpdateExpression: expression, AttributeUpdates: updates } = parameters;
   if (expression !== undefined) return parseUpdate(expression, placeholders);
   return { actions: updates ? updateOf(updates) : [], nestedHeads: new Set() };

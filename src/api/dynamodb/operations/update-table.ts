@@ -30,7 +30,7 @@ import { attributeDefinitions, refuseDuplicateDefinitions } from '../plan/key-sc
 import { planStreamChange, streamSpecification } from '../plan/stream.ts';
 import { describedTable, failureError, tableInUse } from '../plan/table.ts';
 import { planMaximum, planSettings, settingsParameters } from '../plan/table-settings.ts';
-import { capacity, startOfDay, throughput } from '../plan/throughput.ts';
+import { NO_UNITS, planUnits, refuseUnits, startOfDay, throughput } from '../plan/throughput.ts';
 import { operation } from '../request/operation.ts';
 import { ofTable } from '../request/parameters.ts';
 import { keepResponse } from '../table-calls.ts';
@@ -77,7 +77,8 @@ export const updateTable = operation('UpdateTable', input, run, replay);
 async function run(parameters: Parameters, call: Call): Promise<Uint8Array> {
   const { TableName: name } = parameters;
   requireChange(parameters);
-  checkUnits(parameters);
+  // Units that are out of bounds are refused before the table is looked up.
+  planUnits(parameters.ProvisionedThroughput);
   const table = await describedTable(call, name);
   // A replica that is being deleted may wait for a region that is lost.
   const status = parameters.ReplicaUpdates?.[0]?.Delete ? table.status : visibleStatus(table);
@@ -174,13 +175,6 @@ function tableOrThrow(outcome: AlterTableOutcome): Table {
     default:
       throw failureError(outcome, 'write');
   }
-}
-
-/** Throws ValidationException if there are too many units. */
-function checkUnits({ ProvisionedThroughput: units }: Parameters): void {
-  if (!units) return;
-  capacity('ReadCapacityUnits', units.ReadCapacityUnits);
-  capacity('WriteCapacityUnits', units.WriteCapacityUnits);
 }
 
 /** Throws ValidationException if nothing is to change, or something that cannot change together with the rest. */
@@ -287,10 +281,8 @@ function planThroughput(
   // A setting that the request does not name stays out of the command: another request may change it now.
   if (!units && billingMode === spec.billingMode) return {};
   if (billingMode === 'PAY_PER_REQUEST') {
-    if (!units) return { billingMode, readCapacity: 0, writeCapacity: 0 };
-    throw invalidValue(
-      'Neither ReadCapacityUnits nor WriteCapacityUnits can be specified when BillingMode is PAY_PER_REQUEST',
-    );
+    refuseUnits(units);
+    return { billingMode, ...NO_UNITS };
   }
   if (!units) {
     throw invalidValue('ProvisionedThroughput must be specified when BillingMode is PROVISIONED');

@@ -1,10 +1,9 @@
-import { compareBytes } from '../../../base/bytes/index.ts';
 import { JsonList, PAGE_STEPS_MAX, type Projection } from '../../../state/item/index.ts';
 import type { Call } from '../call.ts';
 import { type Cost, readUnits, sumOfCosts } from '../encode/capacity.ts';
 import { ApiError } from '../errors.ts';
 import type { PlannedFilter } from '../plan/filter.ts';
-import type { KeyRange } from '../plan/key-conditions.ts';
+import { isEmpty, type KeyRange } from '../plan/key-conditions.ts';
 import { type FetchedPage, fetchPage } from '../plan/page.ts';
 import { PAGE_BYTES_MAX } from '../plan/page-limits.ts';
 import { segmentRange } from '../plan/scan-segment.ts';
@@ -176,8 +175,4 @@ function usable(
   }
   const page = early?.value;
   return page && !page.lastKey && isBelow(addPage(used, page), most) ? page : undefined;
-}
-
-function isEmpty({ from, to }: KeyRange): boolean {
-  return compareBytes(from, to) >= 0;
 }

@@ -8,7 +8,7 @@ import { type Source, sourceKeys } from './source.ts';
 
 interface FilterParameters {
   readonly FilterExpression: string | undefined;
-  readonly ConditionalOperator: ConditionalOperator | undefined;
+  readonly ConditionalOperator?: ConditionalOperator | undefined;
 }
 
 export interface PlannedFilter {

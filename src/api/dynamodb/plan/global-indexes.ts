@@ -10,9 +10,9 @@ import { otherName } from '../decode/table-name.ts';
 import { invalidValue, validationError } from '../errors.ts';
 import { checkWarmThroughput } from '../warm-throughput.ts';
 import { planProjection, projection } from './index-projection.ts';
-import { keySchemaElement } from './key-schema.ts';
+import { FIRST_NOT_HASH, keySchemaElement, requireDefined, SAME_KEY_NAMES } from './key-schema.ts';
 import { planMaximum, settingsParameters } from './table-settings.ts';
-import { capacity, throughput } from './throughput.ts';
+import { planUnits, throughput } from './throughput.ts';
 
 /** The largest number of attributes of each kind in the key of an index. */
 const KEY_PARTS_MAX = 4;
@@ -50,17 +50,10 @@ export function planGlobalIndex(
   types: AttributeTypes,
 ): Omit<GlobalIndexSpec, 'throughput'> {
   const keys = schema.map((element) => element.AttributeName);
-  if (!keys.every((key) => types.has(key))) {
-    throw invalidValue(
-      'Some index key attributes are not defined in AttributeDefinitions. ' +
-        `Keys: [${keys.join(', ')}], AttributeDefinitions: [${[...types.keys()].join(', ')}]`,
-    );
-  }
+  requireDefined(keys, types);
   const partition = schema.filter(({ KeyType }) => KeyType === 'HASH');
   const sort = schema.filter(({ KeyType }) => KeyType === 'RANGE');
-  if (schema[0]?.KeyType !== 'HASH') {
-    throw validationError('Invalid KeySchema: The first KeySchemaElement is not a HASH key type');
-  }
+  if (schema[0]?.KeyType !== 'HASH') throw validationError(FIRST_NOT_HASH);
   if (schema.slice(0, partition.length).some(({ KeyType }) => KeyType !== 'HASH')) {
     throw invalidValue(
       'All HASH key attributes must precede RANGE key attributes in the KeySchema',
@@ -75,7 +68,7 @@ export function planGlobalIndex(
   if (new Set(keys).size < keys.length) {
     throw validationError(
       keys.length === 2
-        ? 'Both the Hash Key and the Range Key element in the KeySchema have the same name'
+        ? SAME_KEY_NAMES
         : 'The KeySchema contains multiple key attributes with the same name',
     );
   }
@@ -111,12 +104,7 @@ export function planIndexThroughput(
     ? planMaximum(maximum, billingMode, before?.onDemandMaximum)
     : before?.onDemandMaximum;
   const planned = {
-    readCapacity: units
-      ? capacity('ReadCapacityUnits', units.ReadCapacityUnits)
-      : (before?.readCapacity ?? 0),
-    writeCapacity: units
-      ? capacity('WriteCapacityUnits', units.WriteCapacityUnits)
-      : (before?.writeCapacity ?? 0),
+    ...planUnits(units, before),
     ...(onDemandMaximum && { onDemandMaximum }),
     ...(warmThroughput && { warmThroughput }),
   };

@@ -1,4 +1,4 @@
-import { concatBytes } from '../../../base/bytes/index.ts';
+import { compareBytes, concatBytes } from '../../../base/bytes/index.ts';
 import {
   type AttributeValue,
   type Condition,
@@ -101,6 +101,10 @@ export interface KeyRange {
   /** Storage keys. `from` is inclusive, and `to` is exclusive. */
   readonly from: Uint8Array;
   readonly to: Uint8Array;
+}
+
+export function isEmpty({ from, to }: KeyRange): boolean {
+  return compareBytes(from, to) >= 0;
 }
 
 export interface QueryRange extends KeyRange {

@@ -4,7 +4,13 @@ import type { Decoded } from '../decode/shape.ts';
 import { otherName } from '../decode/table-name.ts';
 import { invalidValue, validationError } from '../errors.ts';
 import { checkIndexes, planProjection, projection } from './index-projection.ts';
-import { keySchema } from './key-schema.ts';
+import {
+  FIRST_NOT_HASH,
+  keySchema,
+  requireDefined,
+  SAME_KEY_NAMES,
+  SECOND_NOT_RANGE,
+} from './key-schema.ts';
 
 const INDEXES_MAX = 5;
 
@@ -47,24 +53,11 @@ function planIndex(
   types: ReadonlyMap<string, KeyAttribute['type']>,
 ): LocalIndexSpec {
   const keys = schema.map((element) => element.AttributeName);
-  if (!keys.every((key) => types.has(key))) {
-    throw invalidValue(
-      'Some index key attributes are not defined in AttributeDefinitions. ' +
-        `Keys: [${keys.join(', ')}], AttributeDefinitions: [${[...types.keys()].join(', ')}]`,
-    );
-  }
+  requireDefined(keys, types);
   const [first, second] = schema;
-  if (first?.KeyType !== 'HASH') {
-    throw validationError('Invalid KeySchema: The first KeySchemaElement is not a HASH key type');
-  }
-  if (second?.AttributeName === first.AttributeName) {
-    throw validationError(
-      'Both the Hash Key and the Range Key element in the KeySchema have the same name',
-    );
-  }
-  if (second && second.KeyType !== 'RANGE') {
-    throw validationError('Invalid KeySchema: The second KeySchemaElement is not a RANGE key type');
-  }
+  if (first?.KeyType !== 'HASH') throw validationError(FIRST_NOT_HASH);
+  if (second?.AttributeName === first.AttributeName) throw validationError(SAME_KEY_NAMES);
+  if (second && second.KeyType !== 'RANGE') throw validationError(SECOND_NOT_RANGE);
   if (first.AttributeName !== partitionKey.name) {
     throw invalidValue(
       `Index KeySchema does not have the same leading hash key as table KeySchema for index: ${name}. ` +

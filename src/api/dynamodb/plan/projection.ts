@@ -5,7 +5,7 @@ import { projectionOf } from '../legacy/updates.ts';
 
 interface ProjectionParameters {
   readonly ProjectionExpression: string | undefined;
-  readonly AttributesToGet: readonly string[] | undefined;
+  readonly AttributesToGet?: readonly string[] | undefined;
 }
 
 export interface PlannedProjection {

@@ -2,6 +2,7 @@ import type { Table } from '../../../state/controller/index.ts';
 import type { RequestContext } from '../../policy/index.ts';
 import { refuseForeignArn, tableNameOfArn } from '../arn.ts';
 import type { Call } from '../call.ts';
+import { requiring } from '../decode/collections.ts';
 import type { Shape } from '../decode/shape.ts';
 import { isTableName } from '../decode/table-name.ts';
 import { ApiError, validationError } from '../errors.ts';
@@ -12,14 +13,7 @@ import { describedTable } from './table.ts';
  * examined.
  */
 export function ofResource<I extends { readonly ResourceArn: string }>(input: Shape<I>): Shape<I> {
-  return {
-    ...input,
-    check(value, path, violations) {
-      const { ResourceArn: arn }: Partial<I> = value;
-      if (arn === undefined) throw validationError('Invalid TableArn');
-      input.check(value, path, violations);
-    },
-  };
+  return requiring('ResourceArn', 'Invalid TableArn', input);
 }
 
 /** The name of the table in an ARN. Throws an ApiError if it is not the ARN of a table of this region and account. */

@@ -24,12 +24,11 @@ import {
   type Projection,
   partitionPrefix,
   type SecondaryIndex,
-  splitStorageKey,
   storageKey,
   successor,
 } from '../../../state/item/index.ts';
 import { invalidValue, validationError } from '../errors.ts';
-import { keyAttributes } from '../key-attributes.ts';
+import { keyAttributes, keyOfStorageKey } from '../key-attributes.ts';
 import { checkedKeyValue, encodeSort, KEY_MISMATCH, keyOfKey } from './key.ts';
 
 /** The source of a Query or Scan: a table, or one of its secondary indexes. */
@@ -168,18 +167,10 @@ export function startOf(
 export function lastKeyOf(source: Source, last: Uint8Array): Item {
   const { table, index, sort } = source;
   if (isGlobal(source)) return decodeStoredItem(last);
-  if (!index) return keyOfStorageKey(table, last);
+  if (!index) return keyOfStorageKey(table.spec, last);
   const place = decodeIndexPlace(last);
-  const attributes = new Map(keyOfStorageKey(table, place.item));
+  const attributes = new Map(keyOfStorageKey(table.spec, place.item));
   for (const { name, type } of sort) attributes.set(name, decodeKeyValue(place.sort, type));
-  return attributes;
-}
-
-function keyOfStorageKey(table: Table, key: Uint8Array): Item {
-  const { partitionKey, sortKey } = table.spec;
-  const { partition, sort } = splitStorageKey(key);
-  const attributes = new Map([[partitionKey.name, decodeKeyValue(partition, partitionKey.type)]]);
-  if (sortKey) attributes.set(sortKey.name, decodeKeyValue(sort, sortKey.type));
   return attributes;
 }
 

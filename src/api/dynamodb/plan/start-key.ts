@@ -1,8 +1,8 @@
 import { afterKey, compareBytes, concatBytes, equalBytes } from '../../../base/bytes/index.ts';
 import type { Item } from '../../../state/item/index.ts';
-import { ApiError, validationError } from '../errors.ts';
+import { ApiError, orApiError, validationError } from '../errors.ts';
 import { KEY_MISMATCH } from './key.ts';
-import type { KeyRange, QueryRange } from './key-conditions.ts';
+import { isEmpty, type KeyRange, type QueryRange } from './key-conditions.ts';
 import { hasPages, type Source, sourcePrefix, startOf } from './source.ts';
 
 const INVALID = 'The provided starting key is invalid';
@@ -42,8 +42,7 @@ export function restOfQuery(
 
 /** Whether no key of the range can follow this one in the direction of the read. */
 export function isLastOf(range: KeyRange, key: Uint8Array, reverse: boolean): boolean {
-  const { from, to } = after(range, key, reverse);
-  return compareBytes(from, to) >= 0;
+  return isEmpty(after(range, key, reverse));
 }
 
 /** The rest of a Scan's segment. Throws ValidationException. */
@@ -64,16 +63,9 @@ export function restOfScan(
 }
 
 function checkedStart(source: Source, startKey: Item): ReturnType<typeof startOf> {
-  try {
-    return startOf(source, startKey);
-  } catch (error) {
-    if (error instanceof ApiError) {
-      throw validationError(
-        error.message === KEY_MISMATCH ? INVALID : `${INVALID}: ${error.message}`,
-      );
-    }
-    throw error;
-  }
+  const start = orApiError(() => startOf(source, startKey));
+  if (!(start instanceof ApiError)) return start;
+  throw validationError(start.message === KEY_MISMATCH ? INVALID : `${INVALID}: ${start.message}`);
 }
 
 function contains(range: KeyRange, key: Uint8Array): boolean {

@@ -55,7 +55,7 @@ type Settings = Pick<
 
 /** The settings for the table's record. Throws ValidationException. */
 export function planSettings(
-  { TableClass, SSESpecification, OnDemandThroughput, WarmThroughput }: Parameters,
+  { TableClass, SSESpecification, OnDemandThroughput, WarmThroughput }: Partial<Parameters>,
   billingMode: TableSpec['billingMode'],
 ): Settings {
   if (SSESpecification?.SSEType === 'AES256') throw invalidValue('SSEType AES256 is not supported');

@@ -168,6 +168,14 @@ export async function describedTable(
   throw tableNotFound(name);
 }
 
+/** Undefined if there is no table of this name. */
+export async function presentTable({ database }: Call, name: string): Promise<Table | undefined> {
+  const found = await database.catalogue.describeTable(name);
+  if ('spec' in found) return found;
+  if (found.kind === 'no-table') return undefined;
+  throw failureError(found);
+}
+
 function noteTable(call: Call, table: Table): Table {
   call.table ??= table.spec.name;
   return table;

@@ -34,8 +34,8 @@ import { failureError } from './table.ts';
 
 interface ConditionParameters {
   readonly ConditionExpression: string | undefined;
-  readonly Expected: ExpectedMap | undefined;
-  readonly ConditionalOperator: ConditionalOperator | undefined;
+  readonly Expected?: ExpectedMap | undefined;
+  readonly ConditionalOperator?: ConditionalOperator | undefined;
 }
 
 export interface PlannedCondition {

@@ -1,5 +1,5 @@
 import { attributeMap, attributeValue } from '../decode/attributes.ts';
-import { map, optional, required } from '../decode/collections.ts';
+import { map, optional, required, requiring } from '../decode/collections.ts';
 import { boolean, integer, oneOf, type Shape, string } from '../decode/shape.ts';
 import { otherName, tableName } from '../decode/table-name.ts';
 import { validationError } from '../errors.ts';
@@ -95,16 +95,6 @@ export const pageParameters = {
  * else.
  */
 export function ofTable<I extends { readonly TableName: string }>(input: Shape<I>): Shape<I> {
-  return {
-    ...input,
-    check(value, path, violations) {
-      const { TableName: name }: Partial<I> = value;
-      if (name === undefined) {
-        throw validationError(
-          "The parameter 'TableName' is required but was not present in the request",
-        );
-      }
-      input.check(value, path, violations);
-    },
-  };
+  const missing = "The parameter 'TableName' is required but was not present in the request";
+  return requiring('TableName', missing, input);
 }

@@ -1,14 +1,9 @@
 import { concatBytes, utf8 } from '../../../base/bytes/index.ts';
 import type { ShardEpoch, Stream } from '../../../state/controller/index.ts';
-import {
-  attributeMapText,
-  decodeKeyValue,
-  type Item,
-  sizeOfItem,
-  splitStorageKey,
-} from '../../../state/item/index.ts';
+import { attributeMapText, sizeOfItem } from '../../../state/item/index.ts';
 import type { JournalRecord } from '../../../state/store/index.ts';
 import type { ArnScope } from '../../policy/index.ts';
+import { keyOfStorageKey } from '../key-attributes.ts';
 import { eventIdOf, sequenceNumberOf, streamRegion } from '../stream-names.ts';
 
 const SOURCE = '"eventVersion":"1.1","eventSource":"aws:dynamodb"';
@@ -25,7 +20,7 @@ export function recordJson(
   record: JournalRecord,
 ): Uint8Array {
   const { position, existed, exists, oldImage, newImage } = record;
-  const keys = keysOf(stream, record.key);
+  const keys = keyOfStorageKey(stream, record.key);
   const name = existed ? (exists ? 'MODIFY' : 'REMOVE') : 'INSERT';
   const head =
     `{"eventID":"${eventIdOf(stream, segment, position)}","eventName":"${name}",${SOURCE}` +
@@ -40,10 +35,4 @@ export function recordJson(
     ...(oldImage ? [OLD_IMAGE, oldImage] : []),
     END,
   ]);
-}
-
-function keysOf({ partitionKey, sortKey }: Stream, key: Uint8Array): Item {
-  const { partition, sort } = splitStorageKey(key);
-  const keys = new Map([[partitionKey.name, decodeKeyValue(partition, partitionKey.type)]]);
-  return sortKey ? keys.set(sortKey.name, decodeKeyValue(sort, sortKey.type)) : keys;
 }
