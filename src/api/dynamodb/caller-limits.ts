@@ -1,3 +1,4 @@
+import { type Clock, wait } from '../../base/ports/index.ts';
 import type { Database, Failure, Waiter } from '../../cluster/router/index.ts';
 import type { Caller } from '../policy/index.ts';
 import { totalUnits } from './encode/capacity.ts';
@@ -5,7 +6,7 @@ import { AHEAD_SECONDS, limited, type Use } from './throttled-database.ts';
 
 /** Beyond this number, the oldest lease is forgotten with its few units. */
 const LEASES_MAX = 50_000;
-/** An account without units is refused for this long without asking the cluster again, in milliseconds. */
+/** The cluster is not asked again for this long when an account has no units, in milliseconds. Its requests wait meanwhile. */
 const REFUSED_MS = 50;
 /** The expected cost rises at once, and falls by this factor with each cheaper item. */
 const COST_DECAY = 0.9;
@@ -29,13 +30,13 @@ type Limit = NonNullable<Caller['units']>;
 /** Limits the capacity units of keys, roles and tenants (Z8). A node leases them as it does those of a table. */
 export class CallerLimits {
   readonly #database: Database;
-  readonly #monotonic: () => number;
+  readonly #clock: Pick<Clock, 'monotonic' | 'after'>;
   readonly #leases = new Map<string, Lease>();
   readonly #databases = new WeakMap<Limit, Database>();
 
-  constructor(database: Database, monotonic: () => number) {
+  constructor(database: Database, clock: Pick<Clock, 'monotonic' | 'after'>) {
     this.#database = database;
-    this.#monotonic = monotonic;
+    this.#clock = clock;
   }
 
   /** The database as a caller with this limit sees it. */
@@ -90,7 +91,12 @@ export class CallerLimits {
     const lease = this.#leaseOf(limit, use);
     const fits = (more: number) =>
       lease.running === 0 || (lease.running + more) * (lease.cost ?? Infinity) <= (limit[use] ?? 0);
-    const came = this.#monotonic();
+    const came = this.#clock.monotonic();
+    // A client that repeats each refused request at once would otherwise keep the node busy with refusals.
+    if (came < lease.refusedUntil) {
+      waiter?.onBackoff?.();
+      await wait(this.#clock, lease.refusedUntil - came);
+    }
     if (lease.waiting.length === 0 && fits(count)) lease.running += count;
     else {
       // It leaves its place among the node's requests to other callers.
@@ -98,7 +104,7 @@ export class CallerLimits {
       await new Promise<void>((begin) => lease.waiting.push({ count, begin }));
     }
     try {
-      return this.#monotonic() - came > TURN_MS_MAX ? exceeded(limit, use) : await run();
+      return this.#clock.monotonic() - came > TURN_MS_MAX ? exceeded(limit, use) : await run();
     } finally {
       lease.running -= count;
       for (let [next] = lease.waiting; next && fits(next.count); [next] = lease.waiting) {
@@ -112,7 +118,7 @@ export class CallerLimits {
   async #exceeds(limit: Limit, use: Use): Promise<Failure | undefined> {
     if (limit[use] === undefined) return undefined;
     const lease = this.#leaseOf(limit, use);
-    if (lease.units <= 0 && this.#monotonic() >= lease.refusedUntil)
+    if (lease.units <= 0 && this.#clock.monotonic() >= lease.refusedUntil)
       await this.#refill(limit, use, lease);
     return lease.units > 0 ? undefined : exceeded(limit, use);
   }
@@ -142,7 +148,7 @@ export class CallerLimits {
       lease.units += owed;
       const taken = await this.#database.takeUnits({ account, owed }, use, rate, wanted);
       lease.units += taken;
-      lease.refusedUntil = taken === 0 ? this.#monotonic() + REFUSED_MS : 0;
+      lease.refusedUntil = taken === 0 ? this.#clock.monotonic() + REFUSED_MS : 0;
     } while (lease.units < 0 || (lease.units === 0 && lease.refusedUntil === 0));
   }
 

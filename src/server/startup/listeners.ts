@@ -60,7 +60,7 @@ export async function startListeners(
   const database = options.enforceThroughput ? throttled(router) : router;
   const budgets = budgetsOf(options.memoryLimit);
   const advertised = advertisedAddress(options, options.http);
-  const callerLimits = new CallerLimits(database, () => nodeClock.monotonic());
+  const callerLimits = new CallerLimits(database, nodeClock);
   const context: ApiContext = {
     database,
     withinUnits: (units) => callerLimits.within(units),

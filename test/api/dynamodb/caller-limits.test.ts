@@ -7,7 +7,16 @@ const [RATE, PAGE_UNITS] = [200, 128];
 
 /** Three nodes that lease from one meter. A page has a megabyte, unless a test changes its size. */
 function cluster() {
-  const clock = { now: 0 };
+  const clock = {
+    now: 0,
+    delays: [] as number[],
+    monotonic: () => clock.now,
+    after(delayMs: number, callback: () => void) {
+      clock.delays.push(delayMs);
+      callback();
+      return { cancel() {} };
+    },
+  };
   const page = { bytes: 1 << 20 };
   const meter = new CapacityMeter();
   const database: Pick<Database, 'takeUnits' | 'page'> = {
@@ -20,7 +29,7 @@ function cluster() {
     },
     page: async () => ({ kind: 'page', bytesRead: page.bytes }) as never,
   };
-  const nodes = [0, 1, 2].map(() => new CallerLimits(database as Database, () => clock.now));
+  const nodes = [0, 1, 2].map(() => new CallerLimits(database as Database, clock));
   const scan = async (node: number, account: string, read = RATE) => {
     const limited = (nodes[node % 3] as CallerLimits).within({ account, read });
     const range = { from: new Uint8Array(), to: new Uint8Array() };
@@ -82,4 +91,12 @@ test('[Z8] a raised limit holds at once, whatever was overdrawn under the old on
   await scan(0, 'a', 1);
   clock.now += 1_000;
   expect([await scan(1, 'a', 1), await scan(2, 'a', 1_000)]).toEqual([false, true]);
+});
+
+test('[Z8] a client that repeats refused requests at once is slowed down, and no other one is', async () => {
+  const { clock, scan } = cluster();
+  while (await scan(0, 'a'));
+  clock.delays = [];
+  expect([await scan(0, 'b'), clock.delays]).toEqual([true, []]);
+  expect([await scan(0, 'a'), clock.delays]).toEqual([false, [50]]);
 });
