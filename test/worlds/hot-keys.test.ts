@@ -37,7 +37,7 @@ test('the status names a hot key by a segment in which a Scan finds it, and not 
   expect(perSecond).toBeGreaterThan(300);
   expect(perSecond).toBeLessThan(500);
   expect(JSON.stringify(status)).not.toContain('secret');
-  expect(hotKeys(status)[0]).toMatch(
+  expect(hotKeys(status)).toMatch(
     new RegExp(`tab +${shard} +${perSecond} +in Scan segment ${segment}$`),
   );
   const range = segmentRange(table.id, segment, 1_000_000);

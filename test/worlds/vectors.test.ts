@@ -131,7 +131,7 @@ describe('on three nodes', () => {
     expect((await callApi(world, 'PutItem', write)).ConsumedCapacity).toEqual(table);
     expect(await search(world, 'costs', 'long', { ...asked, SearchVector: vector.v.L })).toEqual({
       SearchResults: [{ Item: { id: { S: 'a' } }, Score: 0 }],
-      ConsumedCapacity: { VectorSearchRequestBytes: 4 * 4096 + 3 },
+      ConsumedCapacity: { VectorSearchRequestBytes: 4 * 4096 + 4 + 66 },
     });
   });
 

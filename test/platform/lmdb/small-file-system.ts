@@ -57,11 +57,11 @@ export function makeSmallFileSystem(
     fill: (spared = 0) => {
       writeFileSync(filler, '');
       const { bavail, bsize } = statfsSync(directory);
-      const allocated = bavail * bsize - WRITTEN_BYTES;
+      const allocated = bavail * bsize - (spared || WRITTEN_BYTES);
       if (allocated > 0) run('fallocate', '--length', `${allocated}`, filler);
-      // This ends when nothing more fits.
-      run('dd', 'if=/dev/zero', `of=${filler}`, 'bs=64k', 'oflag=append', 'conv=notrunc');
-      if (spared > 0) run('truncate', '-s', `-${spared}`, filler);
+      // This ends when nothing more fits. If room is to be spared, a node must not find the disk full even for a moment.
+      if (spared === 0)
+        run('dd', 'if=/dev/zero', `of=${filler}`, 'bs=64k', 'oflag=append', 'conv=notrunc');
       run('sync', '-f', directory);
     },
     free: () => {
