@@ -10,12 +10,21 @@ import { pathOfKoffi } from './koffi.ts';
 import { availableResources } from './resources.ts';
 
 const HELPER_NICENESS = 5;
-const FLAGS: readonly (readonly [flag: string, given: RegExp])[] = [
+type Flag = readonly [flag: string, given: RegExp];
+const FLAGS: readonly Flag[] = [
   // V8 lets the heap grow by a factor between 1.1 and 4 between full collections, but it also counts buffers against the limit. A node has a
   // small heap and many short-lived buffers, so that it would run a full collection twice a second, in a tenth of its processor time.
   ['--heap-growing-percent=200', /heap.growing.percent/],
   // So little survives a young collection that waking other threads, and waiting for them on busy processors, takes longer than the work.
   ['--no-parallel-scavenge', /parallel.scavenge/],
+];
+/**
+ * A request passes through hundreds of small functions, many of which run once for a batch. By default they would stay unoptimised for
+ * minutes. A node for tests ends before the compiler's extra work has paid off.
+ */
+const LONG_RUN_FLAGS: readonly Flag[] = [
+  ['--invocation-count-for-maglev=100', /invocation.count.for.maglev(?![-_])/],
+  ['--invocation-count-for-turbofan=600', /invocation.count.for.turbofan/],
 ];
 
 /** Must be called before a node starts in a process of its own, so that its recovery gains, too. */
@@ -46,8 +55,9 @@ function isGiven(flag: RegExp): boolean {
  * Tunes V8 and the allocator for a process that is nothing but a node. Flags that the operator has given stay in force. It must be
  * called after the start, since V8 does not use its cache of compiled code once a flag has changed.
  */
-export function tuneRuntime(): void {
-  for (const [flag, given] of FLAGS) if (!isGiven(given)) setFlagsFromString(flag);
+export function tuneRuntime({ isForTests = false } = {}): void {
+  const flags = isForTests ? FLAGS : [...FLAGS, ...LONG_RUN_FLAGS];
+  for (const [flag, given] of flags) if (!isGiven(given)) setFlagsFromString(flag);
   trimHeapRegularly(pathOfKoffi());
   if (process.platform === 'linux') lowerHelperThreads();
 }

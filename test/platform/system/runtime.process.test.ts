@@ -42,7 +42,12 @@ test('V8 knows the flags of a node', () => {
 });
 
 test('flags that the operator has given stay in force', () => {
-  const given = ['--heap_growing_percent=50', '--parallel-scavenge'];
+  const given = [
+    '--heap_growing_percent=50',
+    '--parallel-scavenge',
+    '--invocation-count-for-maglev=500',
+    '--invocation_count_for_turbofan=3000',
+  ];
   expect(run(PROGRAM, ...given)).toMatchObject({ status: 0, stdout: 'false\n' });
 });
 

@@ -149,7 +149,7 @@ export class Supervised {
     const server = await startServer(options).catch((error: unknown) =>
       error instanceof StartError ? refuse(error.message) : fatal(error),
     );
-    tuneRuntime();
+    tuneRuntime({ isForTests: isDev });
     this.#running = { server, log, role };
     // Ctrl-C and some service managers signal all processes. Only the supervisor counts signals.
     for (const signal of ['SIGTERM', 'SIGINT']) process.on(signal, () => this.#stop(false));
