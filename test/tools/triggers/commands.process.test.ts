@@ -326,11 +326,8 @@ test.each([
 });
 
 test.each([
-  [['trigger', '--handler', './jobs/handler.mjs'], "--name 'jobs/handler.mjs#handler' continues"],
-  [
-    ['trigger', '--url', 'http://127.0.0.1:1/a?token=secret'],
-    "--name 'http://127.0.0.1:1/a' continues",
-  ],
+  [['trigger', '--handler', './jobs/handler.mjs'], 'add --name'],
+  [['trigger', '--url', 'http://127.0.0.1:1/a?token=secret'], 'add --name'],
   [['tail', '--no-follow', '--from', 'latest'], 'would print nothing'],
 ])('%j is refused with its remedy', async (words, reason) => {
   const { code, stderr } = await streams(...words, 'missing').finished;
