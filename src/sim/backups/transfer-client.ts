@@ -50,7 +50,7 @@ const EXCUSES = ['InvalidExportTime', 'PointInTimeRecoveryUnavailable', 'NodesLo
 
 /**
  * Exports the tables of the ledger, and imports files with bad rows and repeated keys. Requests that are not answered are repeated with their
- * tokens. At rest, each export must equal the archive at its time, and each imported table its files (P11, P12).
+ * tokens. At rest, each export must equal the archive just before its time, and each imported table its files (P11, P12).
  */
 export class TransferClient {
   readonly #world: World;
@@ -144,7 +144,9 @@ export class TransferClient {
       .flatMap(([name, bytes]) => (name.startsWith(folder) ? utf8Text(bytes).split('\n') : []))
       .flatMap((line) => (line ? (JSON.parse(line) as { Item: LedgerItem }).Item : []));
     const stamp = Math.round(1e6 * (found.ExportTime ?? 0));
-    const expected = (await archived(found.TableArn.split('/')[1] ?? '', stamp)) ?? items;
+    const table = found.TableArn.split('/')[1] ?? '';
+    // The first timestamp of a window stands for the state before it.
+    const expected = (await archived(table, stamp - 1)) ?? (await archived(table, stamp)) ?? items;
     const [one, other] = [items, expected].map(itemsText);
     if (one !== other) return [`[P11] it has ${one} instead of ${other}`];
     return found.ItemCount === items.length
