@@ -37,7 +37,8 @@ control_plane() {
   daemon etcd etcd --data-dir "$RUN/etcd" --unsafe-no-fsync --listen-client-urls $store --advertise-client-urls $store
   daemon apiserver kube-apiserver --etcd-servers $store --advertise-address "$(address 1)" --cert-dir "$RUN/pki" --token-auth-file "$RUN/tokens" \
     --service-cluster-ip-range $SERVICES --authorization-mode RBAC --kubelet-preferred-address-types InternalIP \
-    --service-account-issuer lab --service-account-key-file "$RUN/accounts.key" --service-account-signing-key-file "$RUN/accounts.key"
+    --service-account-issuer https://kubernetes.default.svc.cluster.local \
+    --service-account-key-file "$RUN/accounts.key" --service-account-signing-key-file "$RUN/accounts.key"
   install -m 600 /dev/stdin "$KUBECONFIG" <<END
 {apiVersion: v1, kind: Config, current-context: lab, contexts: [{name: lab, context: {cluster: lab, user: admin}}],
  users: [{name: admin, user: {token: "$token"}}],
