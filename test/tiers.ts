@@ -51,10 +51,13 @@ const LONG_SIMULATIONS = [
   'worlds/wide-table',
 ];
 const LONG_PROCESS_TESTS = [
+  'conformance/resharding.process',
   'console/cluster.process',
   'console/large-cluster.process',
   'console/requests.process',
   'process/archive',
+  'process/kills',
+  'process/network',
   'process/package',
   'server/library/programs.process',
   'tools/stack/dev.process',
@@ -68,7 +71,7 @@ function rowsOf(names: readonly string[], project: Project, tier: Tier): Row[] {
 
 /** The first row that matches decides. A pattern sees the path below test/, without `.test.ts`. */
 export const TIERS: readonly Row[] = [
-  [/^process\/(endurance|overload|slow-neighbours)\.alone$/, 'alone', 'release'],
+  [/^process\/(endurance|faults|overload|slow-neighbours)\.alone$/, 'alone', 'release'],
   [/\.alone$/, 'alone', 'all'],
   // These run the recipes of the manual with other programs. They check no data, and need many tools.
   [/^deploy\/[^.]+\.process$|^process\/tutorial$/, 'process', 'release'],
