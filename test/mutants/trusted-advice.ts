@@ -13,12 +13,12 @@ export const ADVICE_MUTANTS: readonly Mutant[] = [
     test: { file, name: 'after their replacement' },
   },
   {
-    name: 'the voters of an older leader are taken as complete',
+    name: 'voters that no leader has named are taken as complete',
     rule: 'O8',
     file: 'cluster/node/quorum/quorum.ts',
     from: 'if (quorum.isCertain) return spare;',
     to: 'return spare;',
-    test: { file, name: 'after their replacement' },
+    test: { file: 'test/cluster/node/quorum.test.ts', name: 'voters that no leader has named' },
   },
   {
     name: 'voters need not reach each other',
