@@ -8,7 +8,7 @@ import { credentialsOf } from './credentials.ts';
 
 export const DEFAULT_ENDPOINT = 'http://127.0.0.1:8000';
 
-/** What the actions of most commands need. */
+/** The options that most commands share. */
 export interface AdminFlags {
   /** The client for `--endpoint`, `--master-key` and `--tls-ca`. */
   readonly admin: AdminClient;

@@ -222,8 +222,8 @@ export class ShardSteps {
   }
 
   /**
-   * Proposes commands for as long as a shard is due, as for a merge or a rollover. Resolves with true when it is not, or the group no longer
-   * holds it under this epoch, and with false if a command was lost or refused.
+   * Proposes `command` repeatedly while the group holds the shard under this epoch and `isDue` returns true. Resolves with true when either
+   * condition ends, and with false if a command was lost or refused.
    */
   async repeat(
     group: LedGroup,

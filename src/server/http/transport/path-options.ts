@@ -5,7 +5,7 @@ import type { ByteBudget } from './byte-budget.ts';
 import type { HttpLimits } from './limits.ts';
 import type { ListenerState } from './source.ts';
 
-/** What a listener gives to each of its paths: the fast, the standard and the direct one. */
+/** The options that `FastPath`, `StandardPath` and `DirectPath` share. */
 export interface PathOptions extends ListenerState {
   readonly limits: HttpLimits;
   readonly budget: ByteBudget;
