@@ -180,3 +180,23 @@ test('[I11] [D3] a reader that waits for the indexes of a busy table waits for n
   expect((await delaysOf(world, 'orders', 20, 0, 'n1')).median).toBeLessThan(AT_ONCE_MS);
   await end();
 });
+
+test.each(['n1', 'n2'])(
+  '[T9] a table is deleted through %s without a pause after a transaction through n1',
+  async (via) => {
+    const world = await shopWorld();
+    const deletion = async (TableName: string, transactions: number) => {
+      await callApi(world, 'CreateTable', tableOf(TableName, 'id:N'));
+      const TransactItems = Array.from({ length: 20 }, (_, id) => ({
+        Put: { TableName, Item: { id: N(id) } },
+      }));
+      for (let i = 0; i < transactions; i++)
+        await callApi(world, 'TransactWriteItems', { TransactItems });
+      const began = world.time.now;
+      await callApi(world, 'DeleteTable', { TableName }, via);
+      return world.time.now - began;
+    };
+    const usual = await deletion('unused', 0);
+    expect(await deletion('used', 1)).toBeLessThan(usual + 2 * AT_ONCE_MS);
+  },
+);

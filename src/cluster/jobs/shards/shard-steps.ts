@@ -48,8 +48,8 @@ const STEPS_IN_FLIGHT = 2;
  * minutes.
  */
 const LATE_MS = 15_000;
-/** A transaction is closed about 100 ms after its commit, and keeps its shards from being retired until then (T9). DeleteTable waits for that. */
-const CLOSING = { pauseMs: 50, tries: 5 };
+/** A transaction keeps its shards from being retired until it is closed (T9), and DeleteTable waits for that. These are the pauses between tries. */
+const CLOSING_PAUSES_MS = [2, 8, 32, 64, 128];
 
 /** The commands that go through the items of a shard, each with the condition under which a shard needs a further one. */
 const SCANS = {
@@ -183,10 +183,11 @@ export class ShardSteps {
     const command = { kind: 'purge-shard', shard, epoch, config, sparesFenced } as const;
     const isServed = () => (group.shard(shard)?.state ?? 'purging') !== 'purging';
     if (isServed()) await this.#ifLate();
-    for (let tries = 1; isServed(); tries++) {
+    for (let tries = 0; isServed(); tries++) {
       await group.propose(encodeCommand({ ...command, keys: 0 }));
-      if (group.shard(shard)?.state !== 'closing' || tries === CLOSING.tries) break;
-      await this.#runner.pause(CLOSING.pauseMs);
+      const pauseMs = CLOSING_PAUSES_MS[tries];
+      if (group.shard(shard)?.state !== 'closing' || pauseMs === undefined) break;
+      await this.#runner.pause(pauseMs);
     }
     return !isServed();
   }

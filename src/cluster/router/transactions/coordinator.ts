@@ -69,6 +69,7 @@ export class Coordinator {
       ownWrites,
       floor: () => this.#book.floor(),
     });
+    client.cluster.onChange?.(() => this.#resolver.onMap());
   }
 
   async transact(

@@ -1,7 +1,7 @@
 import { InvariantError } from '../../../base/invariant/index.ts';
 import type { Timer } from '../../../base/ports/index.ts';
 import { REQUEST_TIMEOUT_MS } from '../../../base/timing/index.ts';
-import type { GroupId, NodeName } from '../../../state/controller/index.ts';
+import { type GroupId, type NodeName, recordWith } from '../../../state/controller/index.ts';
 import type { StoragePlace } from '../../../state/item/index.ts';
 import {
   type Attempt,
@@ -57,6 +57,11 @@ export class TransactionResolver {
   constructor(client: ClusterClient, owner?: Owner) {
     this.#client = client;
     this.#owner = owner;
+  }
+
+  /** Must be called after a change of the map. */
+  onMap(): void {
+    if (this.#steps.some((step) => this.#isAwaited(step))) this.#send();
   }
 
   /** Determines or forces the outcome of an attempt, and sends it to all participants. Does nothing if too few of them answer. */
@@ -144,12 +149,19 @@ export class TransactionResolver {
   ): void {
     const id = { router, sequence, position };
     const place = places[position] as StoragePlace;
-    this.#steps.push({ kind, id, place, mark, bytes: STEP_BYTES + size, end });
-    if (this.#isUrgent || (this.#timer && kind === 'close')) return;
-    this.#isUrgent = kind !== 'close';
+    const step = { kind, id, place, mark, bytes: STEP_BYTES + size, end };
+    this.#steps.push(step);
+    if (this.#isUrgent || (this.#timer && !this.#isAwaited(step))) return;
+    this.#isUrgent = this.#isAwaited(step);
     this.#timer?.cancel();
     const delayMs = this.#isUrgent ? GATHER_MS : CLOSE_GATHER_MS;
     this.#timer = this.#client.clock.after(delayMs, () => this.#send());
+  }
+
+  /** Only the deletion of its table waits for a `close` (T9). */
+  #isAwaited({ kind, place }: Step): boolean {
+    if (kind !== 'close') return true;
+    return recordWith(this.#client.cluster.map.tables, place.table)?.status === 'DELETING';
   }
 
   #send(): void {
