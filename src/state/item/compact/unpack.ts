@@ -142,6 +142,10 @@ function pairsOf(alphabet: string): Uint16Array {
 const DIGIT_PAIRS = pairsOf(DIGITS);
 const HEX_PAIRS = pairsOf(HEX_DIGITS);
 
+function fourCharacters(pairs: Uint16Array, twoBytes: number): number {
+  return (pairs[twoBytes & 0xff] as number) | ((pairs[twoBytes >> 8] as number) << 16);
+}
+
 // The conversion in progress. The source has the layout and then the values, so that texts can be copied in whole words whatever follows
 // them. The layout stays there between the values of an item, since copying it for each would take quadratic time.
 const source = new Scratch();
@@ -258,9 +262,14 @@ function writeValues(
     } else if (letter !== 0) {
       view.setInt32(to, letter | AFTER_LETTER, true);
       to += 4;
+    } else if (tag <= NULL) {
+      to = writeHead(tag, to);
+      view.setUint8(to++, CLOSE_BRACE);
+      at++;
+      continue;
     } else {
       const after = afterValue(bytes, at, end);
-      to = writeOther(tag, at, after, to, level);
+      to = writeCollection(tag, at, after, to, level);
       at = after;
       continue;
     }
@@ -273,11 +282,7 @@ function writeValues(
       const length = charactersOf(tag);
       for (let i = 0; i < length; i += 4) {
         const two = words.getUint16(at + 1 + (i >> 1), true);
-        view.setInt32(
-          to + i,
-          (pairs[two & 0xff] as number) | ((pairs[two >> 8] as number) << 16),
-          true,
-        );
+        view.setInt32(to + i, fourCharacters(pairs, two), true);
       }
       at += (length + 3) >> 1;
       to += length;
@@ -310,8 +315,14 @@ function writeHead(tag: number, from: number): number {
   return from + (head[3] as number);
 }
 
-/** Writes a value that is not a string, number or binary, from its type on. */
-function writeOther(tag: number, at: number, end: number, from: number, level: number): number {
+/** Writes a set, list or map, from its type on. */
+function writeCollection(
+  tag: number,
+  at: number,
+  end: number,
+  from: number,
+  level: number,
+): number {
   const { bytes } = source;
   let to = writeHead(tag, from);
   if (tag === MAP) {
@@ -319,20 +330,20 @@ function writeOther(tag: number, at: number, end: number, from: number, level: n
     const shape = varintAt(bytes, start);
     to = writeValues(MAP, shape, afterVarint(bytes, start), end, to, level + 1);
     seen?.add(shape);
-  } else if (tag > NULL) to = writeValues(tag, 0, afterVarint(bytes, at + 1), end, to, level + 1);
+  } else to = writeValues(tag, 0, afterVarint(bytes, at + 1), end, to, level + 1);
   target.view.setUint8(to, CLOSE_BRACE);
   return to + 1;
 }
 
 /** Writes the text of a UUID, or of a string, number or binary that has its length after the tag. */
 function writeLong(tag: number, at: number, end: number, from: number): number {
-  const { bytes } = source;
+  const { bytes, view: words } = source;
   const { view } = target;
   if (tag === UUID) {
     let to = from;
-    for (let i = 0; i < UUID_BYTES; i++) {
-      view.setUint16(to, HEX_PAIRS[bytes[at + 1 + i] as number] as number, true);
-      to += 2;
+    for (let i = 1; i < UUID_BYTES; i += 2) {
+      view.setInt32(to, fourCharacters(HEX_PAIRS, words.getUint16(at + i, true)), true);
+      to += 4;
       if ((UUID_HYPHENS >> i) & 1) view.setUint8(to++, HYPHEN);
     }
     return to;
