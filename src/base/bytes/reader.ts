@@ -1,4 +1,4 @@
-import { utf8Text } from './utf8.ts';
+import { utf8TextIn } from './utf8.ts';
 import { readU32 } from './words.ts';
 
 /**
@@ -107,7 +107,9 @@ export class ByteReader {
   }
 
   text(): string {
-    return utf8Text(this.bytes());
+    const length = this.varint();
+    const at = this.#advance(length);
+    return utf8TextIn(this.#bytes, at, at + length);
   }
 
   /** Throws unless everything was read. */

@@ -17,7 +17,7 @@ import {
   isTooLarge,
 } from './stored-item.ts';
 import { applyUpdate, TOO_LARGE, updatedAttributes } from './update.ts';
-import type { Item } from './value.ts';
+import type { AttributeValue, Item } from './value.ts';
 import { ITEM_STEPS_MAX, type Meter, tooMuchWork } from './work.ts';
 
 /** A number such as 1E125 counts as 2 bytes and is sent with all its digits, so that updates could grow an item to 17 MB of JSON. */
@@ -89,7 +89,7 @@ function partOf(
   const updated = operation.kind === 'update' ? namesInUpdate(operation.update) : [];
   // A legacy condition may have more paths than `push` takes arguments.
   const read = operation.condition ? pathsOf(operation.condition) : [];
-  const paths = updated.map((name): Path => [name]).concat(read);
+  const paths = [...updated.map((name): Path => [name]), ...read];
   if (!isCompact) return new PartialItem(current, new Set(paths.map(([name]) => name)));
   return {
     attributes: new PathReader(paths).read(current),
@@ -140,7 +140,9 @@ function exceedsItemLimit(item: StoredItem, level: FeatureLevel): boolean {
 }
 
 function pickAttributes(item: Item, names: ReadonlySet<string>): Item {
-  return new Map([...item].filter(([name]) => names.has(name)));
+  const picked = new Map<string, AttributeValue>();
+  for (const [name, value] of item) if (names.has(name)) picked.set(name, value);
+  return picked;
 }
 
 /** An item that is beyond the limit already may still be changed, as long as it does not grow. */

@@ -86,7 +86,7 @@ function canonicalText(value: unknown, state: Uint32Array): string {
         state,
       );
   } else
-    for (const member of Object.values(value))
+    for (const member of Array.isArray(value) ? value : Object.values(value))
       text = hashIfLong(text + canonicalText(member, state), state);
   return `${text})`;
 }

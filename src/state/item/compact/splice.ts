@@ -20,7 +20,7 @@ const PUNCTUATION_BYTES = 4;
 export function splice(item: CompactItem, replaced: Item, changed: Item): CompactItem | undefined {
   const { layout, bytes } = item;
   const shape = layout.shape(0);
-  const finder = new NameFinder(Array.from(replaced.keys(), (name) => [name, changed.get(name)]));
+  const finder = new NameFinder([...replaced.keys()].map((name) => [name, changed.get(name)]));
   const parts: Uint8Array[] = [];
   const removed = new Set<number>();
   let jsonLength = shape.length > 0 ? item.jsonLength : 1;

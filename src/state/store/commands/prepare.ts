@@ -118,7 +118,8 @@ export const prepare: CommandKind<PrepareCommand> = {
       if (!isNamed || !isStorable(key)) return false;
     }
     if (items.length === 1) return true;
-    const names = new Set(items.flatMap(({ position, key }) => [position, toLatin1(key)]));
+    const names = new Set<number | string>();
+    for (const { position, key } of items) names.add(position).add(toLatin1(key));
     return names.size === 2 * items.length;
   },
 

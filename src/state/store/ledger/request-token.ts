@@ -52,7 +52,10 @@ export const REQUEST_TOKENS: RetryKind = {
  */
 export function tokenOutcome({ fingerprint }: RequestToken, itemBytes?: number): Uint8Array {
   if (itemBytes === undefined) return fingerprint;
-  return Uint8Array.of(...fingerprint, Math.ceil(itemBytes / READ_UNIT_BYTES));
+  const outcome = new Uint8Array(fingerprint.length + 1);
+  outcome.set(fingerprint);
+  outcome[fingerprint.length] = Math.ceil(itemBytes / READ_UNIT_BYTES);
+  return outcome;
 }
 
 /** Takes apart what {@link tokenOutcome} has made. The size is rounded up. */

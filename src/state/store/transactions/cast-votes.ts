@@ -71,7 +71,8 @@ export function castVotes(
   state: Reader,
 ): Vote[] {
   const { tokens, retries, retried, extra } = group;
-  const ids = items.flatMap(({ token, place }) => (token ? [placedToken(token.id, place)] : []));
+  const ids: PlacedToken[] = [];
+  for (const { token, place } of items) if (token) ids.push(placedToken(token.id, place));
   const outcomes = tokens.againAll(ids, false, state, extra);
   const calls = call
     ? items.map(({ key, place }) => placedToken(itemToken(call.token, key), place))
