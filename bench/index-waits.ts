@@ -1,7 +1,8 @@
 import { median } from './harness/ratios.ts';
-import { PUBLISH, SERVERS, TIMING } from './harness/run.ts';
+import { PUBLISH, SERVERS, TURNS } from './harness/run.ts';
 import type { RunOf, Scenario } from './harness/scenario.ts';
-import { closedLoop } from './load/loops.ts';
+import { LONG_TURN_MS } from './harness/turns.ts';
+import { loopOn } from './load/loops.ts';
 import { Cluster } from './systems/cluster.ts';
 import { TAGGED } from './systems/definitions.ts';
 
@@ -12,7 +13,7 @@ const LOADS = [
   { name: 'only queries', connections: 48, puts: false, queries: true },
 ] as const;
 
-const DEFAULTS = { ...TIMING, ...PUBLISH, ...SERVERS };
+const DEFAULTS = { ...TURNS, ...PUBLISH, ...SERVERS };
 
 export const indexWaits: Scenario<typeof DEFAULTS> = {
   about:
@@ -30,20 +31,32 @@ async function play(run: RunOf<typeof DEFAULTS>): Promise<void> {
     await new Cluster(run.build('without'), run.directory).start(),
   ];
   for (const cluster of clusters) await cluster.alter('CreateTable', TableName, TAGGED);
-  await run.warmUp(clusters, (cluster, seconds) => measure(cluster, LOADS[1], seconds));
-  for (const load of LOADS)
-    await run.compare(`${load.name}, ${load.connections} at once`, clusters, (cluster) =>
-      measure(cluster, load, run.options.seconds),
+  await run.warmUp(clusters.map((cluster) => clientsOf(cluster, LOADS[1]).player));
+  for (const load of LOADS) {
+    const title = `${load.name}, ${load.connections} at once`;
+    const all = clusters.map((cluster) => clientsOf(cluster, load));
+    await run.inTurns(
+      title,
+      all.map(({ player }) => player),
+      { turnMs: LONG_TURN_MS },
     );
+    if (load.puts && load.queries)
+      run.record(
+        title,
+        clusters,
+        all.map(({ details }) => [details()]),
+      );
+  }
 
-  async function measure({ client }: Cluster, load: (typeof LOADS)[number], seconds: number) {
+  /** The latency of the player is that of the put and the query together. The details tell them apart. */
+  function clientsOf(cluster: Cluster, load: (typeof LOADS)[number]) {
     const [putMs, queryMs]: [number[], number[]] = [[], []];
     let stale = 0;
-    const loops = await closedLoop(load.connections, seconds, async () => {
+    const player = loopOn(cluster, load.connections, async () => {
       const number = ++writes;
       const timed = async (times: number[], operation: string, parameters: object) => {
         const began = performance.now();
-        const body = await client.send(
+        const body = await cluster.client.send(
           operation,
           JSON.stringify({ TableName, ...parameters }),
           number,
@@ -63,11 +76,11 @@ async function play(run: RunOf<typeof DEFAULTS>): Promise<void> {
       if (!page.includes(tag.S)) stale++;
       return 1;
     });
-    return {
-      'a second': loops / seconds,
-      ...(load.puts && { 'put, p50 ms': median(putMs) }),
-      ...(load.queries && { 'query, p50 ms': median(queryMs) }),
-      ...(load.puts && load.queries && { '% stale': (100 * stale) / loops }),
-    };
+    const details = () => ({
+      'put, p50 ms': median(putMs),
+      'query, p50 ms': median(queryMs),
+      '% stale': (100 * stale) / queryMs.length,
+    });
+    return { player, details };
   }
 }

@@ -1,23 +1,19 @@
 import { randomInt, randomUUID } from 'node:crypto';
-import { join } from 'node:path';
 import { makeSecrets } from '../test/support/secrets.ts';
-import { recordAgainstFirst } from './harness/alternate.ts';
-import { WRK } from './harness/needs.ts';
 import { namesOf, someOf } from './harness/options.ts';
-import { giveUp } from './harness/processes.ts';
-import { inRounds } from './harness/rounds.ts';
-import { PUBLISH, SERVERS, TIMING } from './harness/run.ts';
+import { PUBLISH, SERVERS, TURNS } from './harness/run.ts';
 import type { RunOf, Scenario } from './harness/scenario.ts';
-import { type Measured, withCost } from './load/cost.ts';
-import { replayByWrk, storeRequests } from './load/wrk.ts';
+import type { Player } from './harness/turns.ts';
+import { closedLoop } from './load/loops.ts';
+import { Wire } from './load/wire.ts';
 import { Cluster } from './systems/cluster.ts';
 import { definitionOf } from './systems/definitions.ts';
 import { DynamoDbSystem } from './systems/dynamodb-system.ts';
 
 const CONNECTIONS = 66;
 const VALUE_BYTES = 256;
-/** The number of writes that are signed for each node and second of a load. A write that is sent twice would be taken for a retry. */
-const WRITES_PER_SECOND = 8_000;
+/** Reads are signed again after this time, since a node refuses old signatures. */
+const SIGNED_MS = 120_000;
 const TableName = 'bench';
 
 const SUBJECTS = [
@@ -40,8 +36,7 @@ const ROWS = {
 const DEFAULTS = {
   rows: someOf(namesOf(ROWS)),
   keys: 5_000,
-  ...TIMING,
-  rounds: 9,
+  ...TURNS,
   ...PUBLISH,
   ...SERVERS,
 };
@@ -50,8 +45,7 @@ export const protection: Scenario<typeof DEFAULTS> = {
   about:
     'What [authentication and TLS](#what-features-cost) cost. Four clusters get the same signed requests in turn.',
   defaults: DEFAULTS,
-  tiny: ['--rows get --keys 200 --seconds 1 --rounds 1 --warm-up 1'],
-  needs: [WRK],
+  tiny: ['--rows get,put --keys 200 --seconds 1 --rounds 1 --warm-up 1'],
   play,
 };
 
@@ -64,15 +58,10 @@ async function play(run: RunOf<typeof DEFAULTS>): Promise<void> {
   const clusters: Cluster[] = [];
   for (const subject of SUBJECTS) clusters.push(await clusterOf(subject));
   for (const row of run.options.rows) {
-    await run.warmUp(clusters, (cluster, seconds) => load(cluster, row, seconds));
-    const all = await inRounds(clusters, run.options.rounds, (cluster) =>
-      load(cluster, row, run.options.seconds),
-    );
-    recordAgainstFirst(
-      run,
-      clusters.map(({ name }) => `${ROWS[row][0]}, ${name}`),
-      all,
-    );
+    using stack = new DisposableStack();
+    const players = clusters.map((cluster) => stack.use(clientsOf(cluster, row, keys)));
+    await run.warmUp(players);
+    await run.againstFirst(players);
   }
 
   /** Fills a cluster without protection, and starts it again with that of the subject. */
@@ -93,26 +82,41 @@ async function play(run: RunOf<typeof DEFAULTS>): Promise<void> {
     for (const node of nodes) await cluster.ready(node);
     return cluster;
   }
+}
 
-  async function load(
-    { access, ports, pids }: Cluster,
-    row: keyof typeof ROWS,
-    seconds: number,
-  ): Promise<Measured> {
-    const isWrite = row === 'put';
-    const length = isWrite ? WRITES_PER_SECOND * seconds : keys;
-    const prefix = join(directory, 'requests');
-    const signed = () => {
-      const [operation, parameters] = ROWS[row][1]({ S: `key-${randomInt(keys)}` });
-      return access.call(operation, JSON.stringify({ TableName, ...parameters }), randomUUID());
-    };
-    for (const node of ports.keys()) storeRequests(prefix, node, Array.from({ length }, signed));
-    const scheme = access.ca === undefined ? 'http' : 'https';
-    const measured = await withCost(pids, () =>
-      replayByWrk(prefix, scheme, ports, CONNECTIONS, seconds),
-    );
-    if (isWrite && measured.requests > length * ports.length)
-      giveUp('the signed writes ran out: raise WRITES_PER_SECOND');
-    return measured;
-  }
+/**
+ * Signing a read takes about as long as serving it, so the reads of all keys are signed between the turns, and sent again and again. A write
+ * that was sent twice would be taken for a retry.
+ */
+function clientsOf(cluster: Cluster, row: keyof typeof ROWS, keys: number): Player & Disposable {
+  const { name, access, ports, pids } = cluster;
+  const [title, requestOf] = ROWS[row];
+  const wires = Array.from(
+    { length: CONNECTIONS },
+    (_, i) => new Wire(ports[i % ports.length] ?? 0, access.ca),
+  );
+  const sign = (key: number) => {
+    const [operation, parameters] = requestOf({ S: `key-${key}` });
+    return access.call(operation, JSON.stringify({ TableName, ...parameters }), randomUUID());
+  };
+  let signed = { at: Number.NEGATIVE_INFINITY, reads: [] as Buffer[] };
+  const send = async (client: number) => {
+    const key = randomInt(keys);
+    const reply = await wires[client]?.request(signed.reads[key] ?? sign(key));
+    if (reply?.status !== 200) throw new Error(`${name}: ${reply?.body}`);
+    return 1;
+  };
+  return {
+    name: `${title}, ${name}`,
+    pids,
+    takeTurn(ms) {
+      const at = performance.now();
+      if (row !== 'put' && at - signed.at > SIGNED_MS)
+        signed = { at, reads: Array.from({ length: keys }, (_, key) => sign(key)) };
+      return closedLoop(CONNECTIONS, ms, send);
+    },
+    [Symbol.dispose]() {
+      for (const wire of wires) wire.close();
+    },
+  };
 }

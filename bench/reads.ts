@@ -1,13 +1,15 @@
 import type { Sample } from './harness/comparison.ts';
 import { evict } from './harness/device.ts';
-import { namesOf, someOf } from './harness/options.ts';
+import { counts, namesOf, someOf } from './harness/options.ts';
 import { processorSeconds, quiet } from './harness/proc.ts';
 import { refuse } from './harness/processes.ts';
-import { BUILDS, PUBLISH, SERVERS, TIMING } from './harness/run.ts';
+import { BUILDS, PUBLISH, SERVERS, TURNS } from './harness/run.ts';
 import type { RunOf, Scenario } from './harness/scenario.ts';
+import type { Player } from './harness/turns.ts';
+import { connectionsText } from './harness/work.ts';
 import { ItemTable } from './items/item-table.ts';
 import { Items } from './items/items.ts';
-import { closedLoop, each, latenciesBeside } from './load/loops.ts';
+import { each, loopOn, withNeighbour } from './load/loops.ts';
 import { ITEMS_PER_PARTITION, itemOf, SHAPE_NAMES } from './shapes.ts';
 import { Cluster } from './systems/cluster.ts';
 import { indexOn, stringAttributes } from './systems/definitions.ts';
@@ -32,10 +34,9 @@ const DEFAULTS = {
   shape: someOf(SHAPE_NAMES, ['order']),
   keys: 50_000,
   nodes: 3,
-  connections: 32,
+  connections: counts(66),
   consistent: false,
-  ...TIMING,
-  seconds: 1,
+  ...TURNS,
   ...BUILDS,
   ...PUBLISH,
   ...SERVERS,
@@ -44,12 +45,14 @@ const DEFAULTS = {
 export const reads: Scenario<typeof DEFAULTS> = {
   about: '[Scan, Query and GetItem](#reads) of items as applications have them.',
   defaults: DEFAULTS,
-  tiny: ['--rows scan,query,get,index-query,cold --keys 500 --seconds 1 --rounds 1 --warm-up 1'],
+  tiny: [
+    '--rows scan,query,get,index-query,neighbour,cold --keys 500 --seconds 1 --rounds 1 --warm-up 1',
+  ],
   play,
 };
 
 async function play(run: RunOf<typeof DEFAULTS>): Promise<void> {
-  const { rows, keys, nodes, connections, consistent, seconds } = run.options;
+  const { rows, keys, nodes, connections, consistent } = run.options;
   if (keys % ITEMS_PER_PARTITION !== 0)
     refuse(`--keys must be a multiple of ${ITEMS_PER_PARTITION}`);
 
@@ -66,13 +69,15 @@ async function play(run: RunOf<typeof DEFAULTS>): Promise<void> {
   await Promise.all(clusters.map(fill));
 
   for (const { shape, items, stores, titleOf } of tables) {
-    const time = (name: keyof typeof READS, suffix: string, subjects: readonly ItemTable[]) =>
-      run.time(titleOf(READS[name].title + suffix), subjects, {
-        load: (store, length) =>
-          closedLoop(name === 'scan' ? nodes : connections, length, () =>
-            READS[name].read(store, items),
-          ),
-      });
+    const time = async (name: keyof typeof READS, suffix: string, all: readonly ItemTable[]) => {
+      const { title, read } = READS[name];
+      const playersOf = (clients: number) =>
+        all.map((store) => loopOn(store, clients, () => read(store, items)));
+      const sizes = name === 'scan' ? [nodes] : connections;
+      await run.warmUp(sizes.flatMap(playersOf));
+      for (const size of sizes)
+        await run.inTurns(titleOf(`${title}${suffix}, ${connectionsText(size)}`), playersOf(size));
+    };
     for (const name of namesOf(READS)) if (rows.includes(name)) await time(name, '', stores);
     const indexes = clusters.map(
       (one) => new ItemTable(one, { TableName: shape, IndexName: INDEX.IndexName }),
@@ -80,10 +85,9 @@ async function play(run: RunOf<typeof DEFAULTS>): Promise<void> {
     for (const name of PAGES)
       if (rows.includes(`index-${name}`)) await time(name, ', index', indexes);
     if (!rows.includes('neighbour')) continue;
-    await run.warmUp(stores, (store, length) => neighbour(store, items, length));
-    await run.compare(titleOf("another table's GetItem beside a Scan"), stores, (store) =>
-      neighbour(store, items, 2 * seconds),
-    );
+    const players = stores.map((store) => scansBesideGets(store, items));
+    await run.warmUp(players);
+    await run.inTurns(titleOf("Scan, with the latency of another table's GetItem"), players);
   }
   // These come last, since a restart discards the compiled code.
   for (const { items, stores, titleOf } of rows.includes('cold') ? tables : [])
@@ -105,10 +109,10 @@ async function play(run: RunOf<typeof DEFAULTS>): Promise<void> {
     console.log(`[${process.uptime().toFixed(0)} s] ${cluster.name} has all items`);
   }
 
-  function neighbour(noisy: ItemTable, items: Items, length: number): Promise<Sample> {
+  function scansBesideGets(noisy: ItemTable, items: Items): Player {
     const store = new ItemTable(noisy.cluster, { TableName: 'quiet' });
-    return latenciesBeside(
-      closedLoop(1, length, () => scan(noisy, items)),
+    return withNeighbour(
+      loopOn(noisy, 1, () => scan(noisy, items)),
       () => get(store, quietItems),
     );
   }
@@ -123,7 +127,7 @@ async function play(run: RunOf<typeof DEFAULTS>): Promise<void> {
     const began = performance.now();
     const cost = async (name: keyof typeof READS, requests: number, itemsOfEach: number) => {
       const before = processorSeconds(store.pids);
-      await each(requests, connections, () => READS[name].read(store, items));
+      await each(requests, Math.max(...connections), () => READS[name].read(store, items));
       return (1e6 * (processorSeconds(store.pids) - before)) / (requests * itemsOfEach);
     };
     const sample = {

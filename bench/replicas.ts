@@ -1,13 +1,13 @@
-import { PUBLISH, SERVERS, TIMING } from './harness/run.ts';
+import { PUBLISH, SERVERS, TURNS } from './harness/run.ts';
 import type { RunOf, Scenario } from './harness/scenario.ts';
 import { ItemTable } from './items/item-table.ts';
 import { Items } from './items/items.ts';
-import { closedLoop } from './load/loops.ts';
+import { loopOn } from './load/loops.ts';
 import { itemOf } from './shapes.ts';
 import { Cluster } from './systems/cluster.ts';
 
 const NODES = 5;
-const DEFAULTS = { keys: 10_000, connections: 66, ...TIMING, ...PUBLISH, ...SERVERS };
+const DEFAULTS = { keys: 10_000, connections: 66, ...TURNS, ...PUBLISH, ...SERVERS };
 
 export const replicas: Scenario<typeof DEFAULTS> = {
   about:
@@ -33,9 +33,9 @@ async function play(run: RunOf<typeof DEFAULTS>): Promise<void> {
     await table.load(items.json);
     tables.push(table);
   }
-  await run.time('PutItem', tables, {
-    load: (table, seconds) =>
-      closedLoop(connections, seconds, () => table.put(items.changed()).then(() => 1)),
-    drain: ({ cluster }) => cluster.drain(),
-  });
+  const players = tables.map((table) =>
+    loopOn(table, connections, () => table.put(items.changed()).then(() => 1)),
+  );
+  await run.warmUp(players);
+  await run.inTurns('PutItem', players);
 }

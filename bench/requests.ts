@@ -1,13 +1,18 @@
-import { compare, fillAll, printIdleCosts } from './harness/alternate.ts';
-import { ETCD, GO, MONGOD, WRK } from './harness/needs.ts';
+import { figuresIn } from './harness/comparison.ts';
+import { ETCD, GO, MONGOD } from './harness/needs.ts';
 import { counts, namesOf, type Options, someOf } from './harness/options.ts';
 import { refuse } from './harness/processes.ts';
-import { BUILDS, PUBLISH, SERVERS, TIMING } from './harness/run.ts';
+import { meanRatio } from './harness/ratios.ts';
+import { BUILDS, PUBLISH, type Run, SERVERS, TURNS } from './harness/run.ts';
 import type { RunOf, Scenario } from './harness/scenario.ts';
-import { type Action, isYcsb, roundUp, titleOf, WORKS, YCSB } from './harness/work.ts';
+import { OPEN_LOOP } from './harness/turns.ts';
+import { type Action, isYcsb, type Load, roundUp, titleOf, WORKS, YCSB } from './harness/work.ts';
+import { connectEach } from './load/driver.ts';
+import { RATE } from './report/report.ts';
 import { startEtcd } from './systems/etcd.ts';
 import { startFlotilla } from './systems/flotilla.ts';
 import { startMongoDb } from './systems/mongodb.ts';
+import { fillAll, printIdleCosts, tuneAll } from './systems/preparation.ts';
 import type { System } from './systems/system.ts';
 
 const DEFAULTS = {
@@ -19,9 +24,7 @@ const DEFAULTS = {
   rate: 0,
   keys: 100_000,
   size: 256,
-  ...TIMING,
-  seconds: 5,
-  rounds: 0,
+  ...TURNS,
   ...BUILDS,
   ...PUBLISH,
   ...SERVERS,
@@ -45,9 +48,9 @@ export const requests: Scenario<typeof DEFAULTS> = {
   defaults: DEFAULTS,
   tiny: [
     '--vs etcd --actions get --connections 64 --keys 500 --seconds 1 --rounds 1 --warm-up 1',
-    '--actions ycsb-a,ycsb-e --connections 3 --keys 500 --seconds 1 --warm-up 1',
+    '--actions ycsb-a,ycsb-e --connections 3 --keys 500 --seconds 1 --rounds 1 --warm-up 1',
   ],
-  needs: [WRK],
+  needs: [GO],
   play,
 };
 
@@ -61,46 +64,48 @@ async function play(run: RunOf<typeof DEFAULTS>): Promise<void> {
   const hasYcsb = actions.some(isYcsb);
   if (hasYcsb && !actions.every(isYcsb))
     refuse('YCSB has records of its own, so --actions cannot mix it with other loads');
-  if (hasYcsb || rate || routed || rivals.length > 0) run.need(GO);
   run.need(...rivals.map((rival) => (rival === 'etcd' ? ETCD : MONGOD)));
 
   const settings = { table: 'bench', keys, valueBytes: size, isYcsb: hasYcsb, directory };
   const route = routed ? 'replicas' : undefined;
-  const systems: System[] = [];
+  const builds: System[] = [];
   for (const build of await run.builds())
-    systems.push((await startFlotilla(settings, { ...build, route })).system);
+    builds.push((await startFlotilla(settings, { ...build, route })).system);
+  const systems = [...builds];
   for (const rival of rivals)
     systems.push(await (rival === 'etcd' ? startEtcd : startMongoDb)(settings, run.firstPort()));
   await fillAll(systems);
   await printIdleCosts(systems);
-  const timing = { ...options, rounds: options.rounds || usual.rounds };
   for (const action of actions) {
-    for (const count of connections) {
-      const load = { action, connections: roundUp(count), rate: rate || undefined };
-      const rates = await compare(run, systems, load, timing);
-      const ours = rates.get('Flotilla') ?? 0;
-      for (const [rival, itsAction, itsConnections, must, aim] of rate ? [] : TARGETS) {
-        const theirs = rates.get(rival);
-        if (theirs && itsAction === action && itsConnections === load.connections)
-          run.targets.atLeast(
-            `${titleOf(load)} ÷ ${rival} (aim ${aim})`,
-            ours / theirs,
-            must,
-            '',
-            2,
-          );
-      }
-    }
+    const loads = connections.map((count) => ({ action, connections: roundUp(count) }));
+    await warmUp(run, builds, loads);
+    for (const load of loads) await compare(run, systems, { ...load, rate: rate || undefined });
   }
 }
 
-/** Comparisons need several rounds, so each round has fewer loads. */
+/** Single requests run other code than many at once, so all loads take part. They are closed loops, which make more calls than open ones. */
+async function warmUp(run: Run, builds: readonly System[], loads: readonly Load[]): Promise<void> {
+  const pairs = builds.flatMap((build) => loads.map((load) => ({ build, load })));
+  await using players = await connectEach(pairs, ({ build, load }) => build.connect(load));
+  await run.warmUp(players);
+}
+
+async function compare(run: Run, systems: readonly System[], load: Load): Promise<void> {
+  await tuneAll(systems, load);
+  await using players = await connectEach(systems, (one) => one.connect(load));
+  const samples = await run.inTurns(titleOf(load), players, load.rate ? OPEN_LOOP : {});
+  for (const [rival, action, connections, must, aim] of load.rate ? [] : TARGETS) {
+    const theirs = samples[systems.findIndex(({ name }) => name === rival)];
+    if (!theirs || action !== load.action || connections !== load.connections) continue;
+    const ratio = meanRatio(figuresIn(RATE, samples[0]), figuresIn(RATE, theirs));
+    run.targets.atLeast(`${titleOf(load)} ÷ ${rival} (aim ${aim})`, ratio, must, '', 2);
+  }
+}
+
 function usualFor(options: Options<typeof DEFAULTS>) {
   const actions: readonly Action[] = ['put', 'get', 'get-any'];
-  if (options.ycsb) return { actions: YCSB, connections: [64], rounds: 5 };
-  if (options.vs.length > 0)
-    return { actions: actions.slice(0, 2), connections: [1, 64, 256], rounds: 5 };
-  if (options.profile) return { actions, connections: [64], rounds: 1 };
-  if (options.compare) return { actions, connections: [64, 256], rounds: 3 };
-  return { actions: [...actions, 'mix'] as const, connections: [1, 16, 64, 256], rounds: 1 };
+  if (options.ycsb) return { actions: YCSB, connections: [64] };
+  if (options.profile) return { actions, connections: [64] };
+  const isComparison = options.vs.length > 0 || options.compare !== '';
+  return { actions: isComparison ? actions.slice(0, 2) : actions, connections: [1, 64, 256] };
 }

@@ -2,13 +2,14 @@ import type { Sample } from './harness/comparison.ts';
 import { ETCD, GO } from './harness/needs.ts';
 import { counts, someOf } from './harness/options.ts';
 import { childrenSeconds, processorSeconds, quiet } from './harness/proc.ts';
-import { median } from './harness/ratios.ts';
-import { inRounds, warmUp } from './harness/rounds.ts';
+import { meanRatio, median } from './harness/ratios.ts';
+import { inRounds } from './harness/rounds.ts';
 import { PUBLISH, SERVERS, TIMING } from './harness/run.ts';
 import type { RunOf, Scenario } from './harness/scenario.ts';
 import type { Settings } from './harness/settings.ts';
+import type { Turn } from './harness/turns.ts';
 import { type Action, WORKS } from './harness/work.ts';
-import { rate } from './load/figures.ts';
+import { connectEach } from './load/driver.ts';
 import { RATE } from './report/report.ts';
 import { ROUTED, STOCK, scaleOutTitle } from './report/scale-out.ts';
 import { Cluster, untilBalanced } from './systems/cluster.ts';
@@ -60,7 +61,6 @@ async function play(run: RunOf<typeof DEFAULTS>): Promise<void> {
     table: 'bench',
     keys: options.keys,
     valueBytes: options.size,
-    leadSeconds: LEAD_SECONDS,
     directory: run.directory,
   };
 
@@ -73,21 +73,25 @@ async function play(run: RunOf<typeof DEFAULTS>): Promise<void> {
   }
 
   // A node that is limited would take minutes to compile its code.
-  for (const one of subjects.filter(({ name }) => name === STOCK || name === ROUTED)) {
-    await warmUp(one.system, options['warm-up'], async () => {
-      for (const action of options.actions) await load(one, action, 0.5);
-    });
+  for (const nodes of options.nodes) {
+    const loads = subjects
+      .filter((one) => one.cluster && one.nodes === nodes)
+      .flatMap(({ system }) => options.actions.map((action) => ({ system, action })));
+    await using players = await connectEach(loads, ({ system, action }) =>
+      system.connect({ action, connections: nodes * options.connections }),
+    );
+    await run.warmUp(players);
   }
   // Flushes that are still due after the warm-up would stall a limited node for long enough to lose its groups.
   for (const { system } of subjects) await quiet(system.pids);
   giveEqualShares(new Set(subjects.flatMap(({ system }) => system.pids)), options.percent);
 
-  const rates = new Map<string, number>();
+  const rates = new Map<string, readonly number[]>();
   let lastLoaded: Cluster | undefined;
   for (const action of options.actions) {
     const taking = subjects.filter(({ only = action }) => only === action);
     for (const { system, nodes } of taking)
-      await system.tune?.({ action, connections: nodes * options.connections }, 1);
+      await system.tune?.({ action, connections: nodes * options.connections }, 1000);
     const samples = await inRounds(taking, options.rounds, (one) => measure(one, action));
     for (const nodes of new Set(taking.map((one) => one.nodes))) {
       const isOfSize = (_: unknown, i: number) => taking[i]?.nodes === nodes;
@@ -95,7 +99,7 @@ async function play(run: RunOf<typeof DEFAULTS>): Promise<void> {
     }
     const rounds = samples.map((all) => all.map((sample) => sample[RATE] ?? 0));
     for (const [i, { name, nodes }] of taking.entries())
-      rates.set(`${action} ${name} ${nodes}`, median(rounds[i] ?? []));
+      rates.set(`${action} ${name} ${nodes}`, rounds[i] ?? []);
     printLevel(action, rounds);
   }
   judge();
@@ -111,7 +115,7 @@ async function play(run: RunOf<typeof DEFAULTS>): Promise<void> {
       route?: 'leader' | 'replicas',
     ): Subject & { system: DynamoDbSystem } => {
       const system = new DynamoDbSystem(`${name}, ${nodes} nodes`, settings, cluster.ports, [], {
-        route: route ?? 'none',
+        route,
       });
       return { name, nodes, cluster, system: Object.assign(system, { pids: cluster.pids }) };
     };
@@ -126,8 +130,10 @@ async function play(run: RunOf<typeof DEFAULTS>): Promise<void> {
     return [through(ROUTED, usual), stock, ...variants];
   }
 
-  function load({ system, nodes }: Subject, action: Action, seconds: number) {
-    return system.load(action, nodes * options.connections, seconds);
+  async function load({ system, nodes }: Subject, action: Action, seconds: number): Promise<Turn> {
+    const connections = nodes * options.connections;
+    await using player = await system.connect({ action, connections, leadSeconds: LEAD_SECONDS });
+    return await player.takeTurn(1000 * seconds);
   }
 
   async function measure(subject: Subject, action: Action): Promise<Sample> {
@@ -138,14 +144,15 @@ async function play(run: RunOf<typeof DEFAULTS>): Promise<void> {
     lastLoaded = subject.cluster;
     const [servers, generator] = [processorSeconds(pids), childrenSeconds()];
     const began = performance.now();
-    const figures = await load(subject, action, options.seconds);
+    const turn = await load(subject, action, options.seconds);
     const seconds = (performance.now() - began) / 1000;
     const cores = (processorSeconds(pids) - servers) / seconds;
-    if (figures.errors > 0)
-      console.log(`${subject.system.name}: ${figures.errors} errors, such as ${figures.failure}`);
+    const [{ failures }, rate] = [turn, turn.count / turn.seconds];
+    if (failures.length > 0)
+      console.log(`${subject.system.name}: ${failures.length} errors, such as ${failures[0]}`);
     return {
-      [RATE]: rate(figures),
-      µs: (1e6 * cores) / rate(figures),
+      [RATE]: rate,
+      µs: (1e6 * cores) / rate,
       'of the shares used': (100 * cores) / (options.percent * pids.length),
       "generator's cores": (childrenSeconds() - generator) / seconds,
     };
@@ -154,7 +161,7 @@ async function play(run: RunOf<typeof DEFAULTS>): Promise<void> {
   function judge(): void {
     const [fewest, most] = [Math.min(...options.nodes), Math.max(...options.nodes)];
     const rateOf = (action: string, name: string, nodes: number) =>
-      rates.get(`${action} ${name} ${nodes}`) ?? Number.NaN;
+      rates.get(`${action} ${name} ${nodes}`) ?? [];
     for (const action of options.actions) {
       if (action === 'get-any' || fewest === most) continue;
       const routed = rateOf(action, ROUTED, most);
@@ -163,10 +170,10 @@ async function play(run: RunOf<typeof DEFAULTS>): Promise<void> {
       const verdicts = [
         [
           `${most} nodes ÷ ${fewest}`,
-          routed / rateOf(action, ROUTED, fewest),
+          meanRatio(routed, rateOf(action, ROUTED, fewest)),
           growth.map((part) => part * linear),
         ],
-        [`${most} nodes ÷ ${STOCK}`, routed / rateOf(action, STOCK, most), gain],
+        [`${most} nodes ÷ ${STOCK}`, meanRatio(routed, rateOf(action, STOCK, most)), gain],
       ] as const;
       for (const [what, ratio, [must = 0, aim = 0]] of verdicts) {
         const title = `routed ${WORKS[action].name}, ${what} (aim ${aim.toFixed(1)})`;
@@ -180,7 +187,7 @@ async function play(run: RunOf<typeof DEFAULTS>): Promise<void> {
 interface Subject {
   readonly name: string;
   readonly nodes: number;
-  readonly system: Pick<System, 'name' | 'pids' | 'load' | 'tune'>;
+  readonly system: Pick<System, 'name' | 'pids' | 'connect' | 'tune'>;
   /** Undefined for etcd. */
   readonly cluster?: Cluster;
   /** Undefined if it takes part in all loads. */

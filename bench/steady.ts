@@ -1,15 +1,15 @@
-import { fillAll } from './harness/alternate.ts';
 import { fillIndexedTables } from './harness/indexed-tables.ts';
-import { ETCD, GO, WRK } from './harness/needs.ts';
+import { ETCD, GO } from './harness/needs.ts';
 import { counts, namesOf, someOf } from './harness/options.ts';
-import { quiet } from './harness/proc.ts';
-import { BUILDS, PUBLISH, SERVERS, TIMING } from './harness/run.ts';
+import { BUILDS, PUBLISH, SERVERS, TURNS } from './harness/run.ts';
 import type { RunOf, Scenario } from './harness/scenario.ts';
+import { OPEN_LOOP } from './harness/turns.ts';
 import { connectionsText, type Load, roundUp } from './harness/work.ts';
-import { withCost } from './load/cost.ts';
+import { connectEach } from './load/driver.ts';
 import { DynamoDbSystem } from './systems/dynamodb-system.ts';
 import { startEtcd } from './systems/etcd.ts';
-import { NODES, startFlotilla } from './systems/flotilla.ts';
+import { startFlotilla } from './systems/flotilla.ts';
+import { fillAll, tuneAll } from './systems/preparation.ts';
 import type { System } from './systems/system.ts';
 
 const TITLES = {
@@ -19,8 +19,8 @@ const TITLES = {
 };
 /** An open loop has clients for the calls of this time, in seconds. */
 const STALL_SECONDS = 0.1;
-/** Each round follows a load of this length, in seconds, which wakes the groups and lets the gathering for indexes begin. */
-const LEAD_SECONDS = 1;
+/** Few connections, so that the code for single calls is compiled, and not only that for batches. */
+const WARM_UP: Load = { action: 'put', connections: 9 };
 
 const DEFAULTS = {
   rows: someOf(namesOf(TITLES), ['put', 'indexes']),
@@ -29,8 +29,7 @@ const DEFAULTS = {
   'without-etcd': false,
   keys: 10_000,
   size: 256,
-  ...TIMING,
-  seconds: 5,
+  ...TURNS,
   'warm-up': 60,
   compare: BUILDS.compare,
   ...PUBLISH,
@@ -44,12 +43,12 @@ export const steady: Scenario<typeof DEFAULTS> = {
   tiny: [
     '--rows put,indexes,transaction --rates 50 --keys 500 --without-etcd --seconds 1 --rounds 1 --warm-up 1',
   ],
-  needs: [GO, WRK],
+  needs: [GO],
   play,
 };
 
 async function play(run: RunOf<typeof DEFAULTS>): Promise<void> {
-  const { rows, rates, connections, keys, size, seconds } = run.options;
+  const { rows, rates, connections, keys, size } = run.options;
   const hasEtcd = rows.includes('put') && !run.options['without-etcd'];
   if (hasEtcd) run.need(ETCD);
   const settings = { table: 'bench', keys, valueBytes: size, directory: run.directory };
@@ -69,35 +68,27 @@ async function play(run: RunOf<typeof DEFAULTS>): Promise<void> {
   }
 
   // V8 compiles code after a number of calls, which would take many minutes at the rates of the rounds.
-  const ours = rows.flatMap((row) => subjects[row]);
-  await Promise.all(ours.map((one) => one.load('put', NODES.length, run.options['warm-up'])));
+  {
+    const ours = rows.flatMap((row) => subjects[row]);
+    await using players = await connectEach(ours, (one) => one.connect(WARM_UP));
+    await run.warmUp(players);
+  }
   if (hasEtcd) {
     const etcd = await startEtcd(settings, run.firstPort());
     await fillAll([etcd]);
     subjects.put.push(etcd);
   }
-  await Promise.all(ours.map(({ pids }) => quiet(pids)));
 
   const loads: Load[] = [
     ...rates.map((rate) => ({ rate, connections: roundUp(STALL_SECONDS * rate) })),
     ...connections.map((count) => ({ connections: roundUp(count) })),
   ].map((load) => ({ action: 'put', ...load }));
-  let failed = 0;
   for (const load of loads) {
     const pace = load.rate ? `${load.rate} a second` : connectionsText(load.connections);
     for (const row of rows) {
-      for (const one of subjects[row]) await one.tune?.(load, LEAD_SECONDS);
-      await run.compare(`${TITLES[row]}, ${pace}`, subjects[row], (one) => measure(one, load));
+      await tuneAll(subjects[row], load);
+      await using players = await connectEach(subjects[row], (one) => one.connect(load));
+      await run.inTurns(`${TITLES[row]}, ${pace}`, players, load.rate ? OPEN_LOOP : {});
     }
-  }
-  run.checks.equal('calls that failed', failed, 0);
-
-  async function measure(system: System, { action, connections: clients, rate }: Load) {
-    const send = (length: number) => system.load(action, clients, length, rate);
-    if (rate) await send(LEAD_SECONDS);
-    const { cpu, p50, p99, errors, failure } = await withCost(system.pids, () => send(seconds));
-    if (errors > 0) console.log(`${errors} calls to ${system.name} have failed: ${failure ?? ''}`);
-    failed += errors;
-    return { µs: cpu, 'p50 ms': p50, 'p99 ms': p99 };
   }
 }

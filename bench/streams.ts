@@ -1,8 +1,8 @@
-import { WRK } from './harness/needs.ts';
+import { GO } from './harness/needs.ts';
 import { percentile } from './harness/ratios.ts';
-import { PUBLISH, SERVERS, TIMING } from './harness/run.ts';
+import { PUBLISH, SERVERS, TURNS } from './harness/run.ts';
 import type { RunOf, Scenario } from './harness/scenario.ts';
-import { sampleOf, withCost } from './load/cost.ts';
+import { connectEach } from './load/driver.ts';
 import { BOTH_IMAGES } from './systems/definitions.ts';
 import { DynamoDbSystem } from './systems/dynamodb-system.ts';
 import { startFlotilla } from './systems/flotilla.ts';
@@ -11,14 +11,14 @@ const CONNECTIONS = 66;
 /** The load beside which the delay of records is measured. */
 const BESIDE_CONNECTIONS = 18;
 
-const DEFAULTS = { keys: 10_000, ...TIMING, rounds: 7, compare: '', ...PUBLISH, ...SERVERS };
+const DEFAULTS = { keys: 10_000, ...TURNS, compare: '', ...PUBLISH, ...SERVERS };
 
 export const streams: Scenario<typeof DEFAULTS> = {
   about:
     'Small writes with a [stream](#what-features-cost), and how soon another node returns a record.',
   defaults: DEFAULTS,
   tiny: ['--keys 500 --seconds 1 --rounds 1 --warm-up 1'],
-  needs: [WRK],
+  needs: [GO],
   play,
 };
 
@@ -32,24 +32,30 @@ async function play(run: RunOf<typeof DEFAULTS>): Promise<void> {
     directory: run.directory,
   };
   const [, other] = await run.builds();
-  const ours = await startFlotilla(settings, run.build('no stream'));
-  const theirs = other ? [(await startFlotilla(settings, other)).system] : [];
-  const { ports } = ours.system;
-  const [streamed, probed] = ['both-images', 'probed'].map(
-    (table) => new DynamoDbSystem('both images', { ...settings, table }, ports, ours.nodes),
-  ) as [DynamoDbSystem, DynamoDbSystem];
-  for (const table of [streamed, probed]) await table.createTable([], BOTH_IMAGES);
-  const tables = [streamed, ours.system, ...theirs];
+  // The table with the stream has a cluster of its own, which pays for its flushes.
+  const streamed = await startFlotilla(settings, run.build('both images'), BOTH_IMAGES);
+  const tables = [streamed.system];
+  for (const build of [run.build('no stream'), ...(other ? [other] : [])])
+    tables.push((await startFlotilla(settings, build)).system);
   for (const table of tables) await table.fill();
-  await run.warmUp(tables, (table, length) => table.load('put', CONNECTIONS, length));
-  await run.compare('writes', tables, (table) =>
-    withCost(table.pids, () => table.load('put', CONNECTIONS, seconds)).then(sampleOf),
+  await using players = await connectEach(tables, (table) =>
+    table.connect({ action: 'put', connections: CONNECTIONS }),
   );
+  await run.warmUp(players);
+  await run.inTurns('writes', players);
 
+  const { name, ports } = streamed.system;
+  const probed = new DynamoDbSystem(name, { ...settings, table: 'probed' }, ports, streamed.nodes);
+  await probed.createTable([], BOTH_IMAGES);
   await reportDelays(run, probed, 'at rest');
-  const load = streamed.load('put', BESIDE_CONNECTIONS, 2 * seconds);
-  await reportDelays(run, probed, `beside ${BESIDE_CONNECTIONS} writers`);
-  await load;
+  await using writers = await streamed.system.connect({
+    action: 'put',
+    connections: BESIDE_CONNECTIONS,
+  });
+  await Promise.all([
+    writers.takeTurn(2_000 * seconds),
+    reportDelays(run, probed, `beside ${BESIDE_CONNECTIONS} writers`),
+  ]);
 }
 
 /** Writes one item again and again through the first node, and polls for each record through the second. */

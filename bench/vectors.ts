@@ -3,10 +3,10 @@ import { join } from 'node:path';
 import { namesOf, someOf } from './harness/options.ts';
 import { anonymousMib } from './harness/proc.ts';
 import { giveUp } from './harness/processes.ts';
-import { BUILDS, type Build, PUBLISH, SERVERS, TIMING } from './harness/run.ts';
+import { BUILDS, type Build, PUBLISH, SERVERS, TURNS } from './harness/run.ts';
 import type { RunOf, Scenario } from './harness/scenario.ts';
 import { figure } from './harness/tables.ts';
-import { closedLoop, latenciesBeside } from './load/loops.ts';
+import { loopOn, withNeighbour } from './load/loops.ts';
 import { Cluster } from './systems/cluster.ts';
 import { until } from './systems/system.ts';
 import { bruteForce, DATA_SETS, type DataSet } from './vectors/data-sets.ts';
@@ -24,7 +24,7 @@ const DEFAULTS = {
   filled: '',
   'fill-level': 0,
   neighbour: false,
-  ...TIMING,
+  ...TURNS,
   seconds: 1,
   ...BUILDS,
   ...PUBLISH,
@@ -39,7 +39,7 @@ export const vectors: Scenario<typeof DEFAULTS> = {
 };
 
 async function play(run: RunOf<typeof DEFAULTS>): Promise<void> {
-  const { rows, keys, dimensions, filled, neighbour, seconds } = run.options;
+  const { rows, keys, dimensions, filled, neighbour } = run.options;
   const level = run.options['fill-level'];
   const flags = ['--memory-limit', run.options['memory-limit']];
   const builds = await run.builds();
@@ -86,11 +86,12 @@ async function play(run: RunOf<typeof DEFAULTS>): Promise<void> {
       if (recall < 1) giveUp(`${node.name} has a recall of ${recall}`);
     }
     let sent = 0;
-    const load = ({ client }: Cluster, length: number) =>
-      closedLoop(1, length, () =>
-        client.send('SearchVectors', requests[sent++ % QUERIES] as string).then(() => 1),
+    const searchesOn = (node: Cluster) =>
+      loopOn(node, 1, () =>
+        node.client.send('SearchVectors', requests[sent++ % QUERIES] as string).then(() => 1),
       );
-    await run.time(title, nodes, { load });
+    await run.warmUp(nodes.map(searchesOn));
+    await run.inTurns(title, nodes.map(searchesOn));
     run.record(
       title,
       nodes,
@@ -98,8 +99,9 @@ async function play(run: RunOf<typeof DEFAULTS>): Promise<void> {
     );
     if (!neighbour) return;
     const get = JSON.stringify({ TableName: VECTOR_TABLE, Key: { id: { N: '0' } } });
-    await run.compare('GetItem beside these searches', nodes, (node) =>
-      latenciesBeside(load(node, 2 * seconds), () => node.client.send('GetItem', get)),
+    await run.inTurns(
+      'these searches, with the latency of GetItem beside them',
+      nodes.map((node) => withNeighbour(searchesOn(node), () => node.client.send('GetItem', get))),
     );
   }
 }

@@ -1,13 +1,15 @@
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
-import { namesOf, someOf } from './harness/options.ts';
+import { counts, namesOf, someOf } from './harness/options.ts';
 import { refuse } from './harness/processes.ts';
-import { BUILDS, PUBLISH, SERVERS, TIMING, type TimedRow } from './harness/run.ts';
+import { BUILDS, PUBLISH, SERVERS, TURNS } from './harness/run.ts';
 import type { RunOf, Scenario } from './harness/scenario.ts';
+import { LONG_TURN_MS, type Player } from './harness/turns.ts';
+import { connectionsText } from './harness/work.ts';
 import { ItemTable } from './items/item-table.ts';
 import { Items } from './items/items.ts';
 import { BATCH } from './load/client.ts';
-import { closedLoop } from './load/loops.ts';
+import { loopOn } from './load/loops.ts';
 import { ALL_FEATURES } from './report/report.ts';
 import { itemOf, SHAPE_NAMES } from './shapes.ts';
 import { Cluster, poll } from './systems/cluster.ts';
@@ -23,26 +25,43 @@ const INDEX_KEYS = [
   ['sk', 'pk'],
 ] as const;
 
-const ROWS = [
-  'put',
-  'lone',
-  'update',
-  'batch',
-  'recovery',
-  'stream',
-  'indexes',
-  'all',
-  'update-all',
-  'embeddings',
-] as const;
+/** Returns the number of requests that have taken effect. */
+type Write = (store: ItemTable, items: Items) => Promise<number>;
+
+const put: Write = (store, items) => store.put(items.changed()).then(() => 1);
+const update: Write = (store, items) => store.update(items.anyChange()).then(() => 1);
+const transact: Write = (store, items) => {
+  const first = items.anyChange();
+  return store.transact([first, items.anyChange(first)]).then(Number);
+};
+
+const SINGLE_WRITES = {
+  put: ['PutItem, bare table', [], put],
+  update: ['UpdateItem, bare table', [], update],
+  transaction: ['transaction of two updates', [], transact],
+  recovery: ['PutItem with recovery', ['recovery'], put],
+  stream: ['PutItem with a stream', ['stream'], put],
+  indexes: ['PutItem with two indexes', ['indexes'], put],
+  production: ['PutItem with two indexes and a stream', ['indexes', 'stream'], put],
+  all: [ALL_FEATURES, ALL, put],
+  'update-all': ['UpdateItem with all three', ALL, update],
+} satisfies Record<string, readonly [title: string, features: readonly Feature[], Write]>;
+
+/** One kind of single writes. */
+interface Row {
+  /** The title names the number of connections only if the run has several. */
+  readonly titleOf: (clients: number) => string;
+  /** One player for each build. */
+  readonly playersOf: (clients: number) => Player[];
+}
 
 const DEFAULTS = {
-  rows: someOf(ROWS),
+  rows: someOf([...namesOf(SINGLE_WRITES), 'batch', 'embeddings']),
   shape: someOf(SHAPE_NAMES, ['order']),
   keys: 50_000,
   nodes: 3,
-  connections: 66,
-  ...TIMING,
+  connections: counts(66),
+  ...TURNS,
   ...BUILDS,
   ...PUBLISH,
   ...SERVERS,
@@ -52,12 +71,12 @@ export const writes: Scenario<typeof DEFAULTS> = {
   about:
     '[Writes](#writes) of such items with indexes, a stream and recovery. It also measures batches and embeddings.',
   defaults: DEFAULTS,
-  tiny: ['--rows put,batch,update-all --keys 500 --seconds 1 --rounds 1 --warm-up 1'],
+  tiny: ['--rows put,transaction,batch,update-all --keys 500 --seconds 1 --rounds 1 --warm-up 1'],
   play,
 };
 
 async function play(run: RunOf<typeof DEFAULTS>): Promise<void> {
-  const { rows, keys, nodes, connections } = run.options;
+  const { rows, keys, nodes, connections, compare } = run.options;
   const [shape = 'order', another] = run.options.shape;
   if (another) refuse('--shape takes one shape');
 
@@ -72,47 +91,45 @@ async function play(run: RunOf<typeof DEFAULTS>): Promise<void> {
   );
   const items = new Items(keys, (number) => itemOf(shape, number));
   const tables = new Map<string, ItemTable[]>();
-  const singleWrites = {
-    put: () => rowOf('PutItem, bare table', [], put),
-    lone: () => rowOf('PutItem, one connection', [], (store) => store.put(items.changed(), 0), 1),
-    update: () => rowOf('UpdateItem, bare table', [], update),
-    recovery: () => rowOf('PutItem with recovery', ['recovery'], put),
-    stream: () => rowOf('PutItem with a stream', ['stream'], put),
-    indexes: () => rowOf('PutItem with two indexes', ['indexes'], put),
-    all: () => rowOf(ALL_FEATURES, ALL, put),
-    'update-all': () => rowOf('UpdateItem with all three', ALL, update),
-  } satisfies Record<Exclude<(typeof ROWS)[number], 'batch' | 'embeddings'>, unknown>;
-  const timed: TimedRow<ItemTable>[] = [];
-  for (const name of namesOf(singleWrites))
-    if (rows.includes(name)) timed.push(await singleWrites[name]());
-  await run.timeInTurn(timed);
+  const chosen: Row[] = [];
+  for (const name of namesOf(SINGLE_WRITES))
+    if (rows.includes(name)) chosen.push(await rowOf(name));
+  if (compare || run.profiler) for (const row of chosen) await timeBuilds(row);
+  else if (chosen.length > 0) await timeFeatures(chosen);
   if (rows.includes('batch')) await timeBatches();
   if (rows.includes('embeddings')) await timeEmbeddings();
 
-  function put(store: ItemTable): Promise<unknown> {
-    return store.put(items.changed());
+  async function timeBuilds({ titleOf, playersOf }: Row): Promise<void> {
+    await run.warmUp(connections.flatMap(playersOf));
+    for (const clients of connections) await run.inTurns(titleOf(clients), playersOf(clients));
   }
 
-  function update(store: ItemTable): Promise<unknown> {
-    return store.update(items.anyKey(), items.draws.status(), items.draws.date());
+  /** The rows of the one build take turns with each other. */
+  async function timeFeatures(all: readonly Row[]): Promise<void> {
+    const playersWith = (clients: number) =>
+      all.flatMap(({ titleOf, playersOf }) =>
+        playersOf(clients).map((player) => ({ ...player, name: titleOf(clients) })),
+      );
+    await run.warmUp(connections.flatMap(playersWith));
+    for (const clients of connections)
+      await run.againstFirst(playersWith(clients), { turnMs: LONG_TURN_MS });
   }
 
   function createStores(table: string): Promise<ItemTable[]> {
     return Promise.all(clusters.map((cluster) => ItemTable.create(cluster, table)));
   }
 
-  async function rowOf(
-    title: string,
-    features: readonly Feature[],
-    write: typeof put,
-    clients = connections,
-  ): Promise<TimedRow<ItemTable>> {
+  async function rowOf(name: keyof typeof SINGLE_WRITES): Promise<Row> {
+    const [title, features, write] = SINGLE_WRITES[name];
     const table = ['items', ...features].join('-');
-    const subjects = tables.get(table) ?? (await createLoaded(table, features));
-    tables.set(table, subjects);
-    const load = (store: ItemTable, seconds: number) =>
-      closedLoop(clients, seconds, () => write(store).then(() => 1));
-    return { title, subjects, workload: { load, drain: ({ cluster }) => cluster.drain() } };
+    const stores = tables.get(table) ?? (await createLoaded(table, features));
+    tables.set(table, stores);
+    return {
+      titleOf: (clients) =>
+        connections.length > 1 ? `${title}, ${connectionsText(clients)}` : title,
+      playersOf: (clients) =>
+        stores.map((store) => writersOn(store.cluster, clients, () => write(store, items))),
+    };
   }
 
   async function createLoaded(table: string, features: readonly Feature[]): Promise<ItemTable[]> {
@@ -126,10 +143,11 @@ async function play(run: RunOf<typeof DEFAULTS>): Promise<void> {
 
   async function timeBatches(): Promise<void> {
     const batch = () => Array.from({ length: BATCH }, () => items.added());
-    await run.time('BatchWriteItem of 25', await createStores('batches'), {
-      load: (store, seconds) =>
-        closedLoop(16, seconds, () => store.writeBatch(batch()).then(() => BATCH)),
-    });
+    const players = (await createStores('batches')).map((store) =>
+      writersOn(store.cluster, 16, () => store.writeBatch(batch()).then(() => BATCH)),
+    );
+    await run.warmUp(players);
+    await run.inTurns('BatchWriteItem of 25', players);
   }
 
   async function timeEmbeddings(): Promise<void> {
@@ -139,12 +157,18 @@ async function play(run: RunOf<typeof DEFAULTS>): Promise<void> {
     const batch = () =>
       Array.from({ length: BATCH }, () => itemWith(id++, items.draws.pick(lists)));
     await Promise.all(clusters.map((cluster) => createVectorTable(cluster, data)));
-    await run.time(`loading embeddings of ${data.dimensions} dimensions`, clusters, {
-      load: ({ client }, seconds) =>
-        closedLoop(4, seconds, () => client.writeBatch(VECTOR_TABLE, batch()).then(() => BATCH)),
-      drain: (cluster) => cluster.drain(),
-    });
+    const players = clusters.map((cluster) =>
+      writersOn(cluster, 4, () =>
+        cluster.client.writeBatch(VECTOR_TABLE, batch()).then(() => BATCH),
+      ),
+    );
+    await run.warmUp(players);
+    await run.inTurns(`loading embeddings of ${data.dimensions} dimensions`, players);
   }
+}
+
+function writersOn(cluster: Cluster, clients: number, write: () => Promise<number>): Player {
+  return { ...loopOn(cluster, clients, write), drain: () => cluster.drain() };
 }
 
 async function addIndexes(cluster: Cluster, TableName: string): Promise<void> {

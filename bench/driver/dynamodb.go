@@ -121,7 +121,7 @@ func (d *dynamodb) addItem(key string) {
 	d.add(`}`)
 }
 
-// indexed returns the attributes that items have for global indexes, as in load/wrk.lua.
+// indexed returns the attributes that items have for global indexes.
 func indexed() []string {
 	if *values == 0 {
 		return nil

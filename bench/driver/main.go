@@ -1,18 +1,18 @@
-// The driver loads one system and prints one line, with the latencies in milliseconds of the operations that succeeded:
-//
-//	RESULT {"requests":…,"seconds":…,"p50":…,"p99":…,"errors":…,"inserted":…}
+// The driver loads one system in turns, and keeps its connections between them. Each line of its input has the length of a turn, such as
+// 100ms. When it is ready, and after each turn, it prints a result as one line of JSON.
 //
 // It is compiled with one of dynamodb.go, etcd.go and mongodb.go, so that all systems get their operations from the same code.
 // A client is a goroutine with one operation in flight. With -fill, the driver writes every record once instead.
 package main
 
 import (
+	"bufio"
 	"encoding/json"
 	"flag"
 	"fmt"
+	"math"
 	"os"
 	"runtime/debug"
-	"sort"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -24,8 +24,7 @@ var (
 	endpointList = flag.String("endpoints", "", "HOST:PORT,…")
 	table        = flag.String("table", "bench", "the name of the table or collection")
 	clients      = flag.Int("clients", 64, "operations in flight")
-	duration     = flag.Duration("d", 5*time.Second, "the length of the load")
-	lead         = flag.Duration("lead", 0, "how long a closed loop runs before it is measured")
+	lead         = flag.Duration("lead", 0, "how long a closed loop runs in each turn before it is measured")
 	rate         = flag.Float64("rate", 0, "operations a second in an open loop; 0 is a closed loop")
 	workName     = flag.String("work", "put", "a name in workloads.go")
 	records      = flag.Int64("records", 100000, "how many records there are")
@@ -36,7 +35,7 @@ var (
 
 const (
 	fillBatch = 25
-	// A system that has not answered so long after the end of a load ends the run.
+	// A system that has not answered so long after the end of a turn ends the run.
 	responseTimeout = time.Minute
 )
 
@@ -63,14 +62,25 @@ func must(err error) {
 	}
 }
 
-type client struct {
-	store     store
-	source    *source
-	first     int64
-	latencies []float64
-	errors    int
-	failure   error
+type result struct {
+	// The time until the last response.
+	Seconds float64 `json:"seconds"`
+	// The latencies of the operations that succeeded, and the errors of the others.
+	Microseconds []int64  `json:"microseconds"`
+	Failures     []string `json:"failures"`
+	// How many records there are now.
+	Records int64 `json:"records"`
 }
+
+type client struct {
+	store        store
+	source       *source
+	first        int64
+	microseconds []int64
+	failures     []string
+}
+
+func (c *client) forget() { c.microseconds, c.failures = c.microseconds[:0], nil }
 
 // together runs work for all clients at the same time.
 func together(all []*client, work func(*client)) {
@@ -107,21 +117,20 @@ func (c *client) operate(work *workload, due time.Time) time.Time {
 	err := work.next(c.store, c.source)
 	now := time.Now()
 	if err != nil {
-		c.errors++
-		c.failure = err
+		c.failures = append(c.failures, err.Error())
 	} else {
-		c.latencies = append(c.latencies, now.Sub(due).Seconds()*1e3)
+		c.microseconds = append(c.microseconds, now.Sub(due).Microseconds())
 	}
 	return now
 }
 
 // Operations that end before the start are not counted.
-func closedLoop(all []*client, work *workload, start time.Time) {
-	end := start.Add(*duration)
+func closedLoop(all []*client, work *workload, start time.Time, length time.Duration) {
+	end := start.Add(length)
 	together(all, func(c *client) {
 		for now := time.Now(); now.Before(end); {
 			if now = c.operate(work, now); now.Before(start) {
-				c.latencies, c.errors = c.latencies[:0], 0
+				c.forget()
 			}
 		}
 	})
@@ -129,8 +138,8 @@ func closedLoop(all []*client, work *workload, start time.Time) {
 
 // In an open loop, operations are due at even intervals, whatever the system does. One that finds no free client waits, and this time is a
 // part of its latency, so that a stall counts for all operations that it delays (there is no coordinated omission).
-func openLoop(all []*client, work *workload, start time.Time) {
-	count := int(*rate * duration.Seconds())
+func openLoop(all []*client, work *workload, start time.Time, length time.Duration) {
+	count := int(math.Ceil(*rate * length.Seconds()))
 	dues := make(chan time.Time, count)
 	go func() {
 		for i := 0; i < count; i++ {
@@ -142,6 +151,8 @@ func openLoop(all []*client, work *workload, start time.Time) {
 			}
 			dues <- due
 		}
+		// The turn lasts until the next operation would be due.
+		time.Sleep(time.Until(start.Add(length)))
 		close(dues)
 	}()
 	together(all, func(c *client) {
@@ -151,37 +162,29 @@ func openLoop(all []*client, work *workload, start time.Time) {
 	})
 }
 
-func report(all []*client, seconds float64, inserted int64) {
-	var latencies []float64
-	var failure error
-	errors := 0
+// takeTurn returns its seconds.
+func takeTurn(all []*client, work *workload, length time.Duration) float64 {
+	watchdog := time.AfterFunc(*lead+length+responseTimeout, giveUp)
+	defer watchdog.Stop()
+	start := time.Now().Add(*lead)
+	if *rate > 0 {
+		openLoop(all, work, start, length)
+	} else {
+		closedLoop(all, work, start, length)
+	}
+	return time.Since(start).Seconds()
+}
+
+func giveUp() { must(fmt.Errorf("the system does not answer")) }
+
+func report(all []*client, work *workload, seconds float64) {
+	sum := result{seconds, []int64{}, []string{}, work.inserts.acknowledged()}
 	for _, c := range all {
-		latencies = append(latencies, c.latencies...)
-		errors += c.errors
-		if c.failure != nil {
-			failure = c.failure
-		}
+		sum.Microseconds = append(sum.Microseconds, c.microseconds...)
+		sum.Failures = append(sum.Failures, c.failures...)
+		c.forget()
 	}
-	if len(latencies) == 0 {
-		must(fmt.Errorf("no operation succeeded: %v", failure))
-	}
-	sort.Float64s(latencies)
-	rounded := func(value float64) json.Number { return json.Number(fmt.Sprintf("%.3f", value)) }
-	percentile := func(share float64) json.Number { return rounded(latencies[int(share*float64(len(latencies)-1))]) }
-	result := map[string]interface{}{
-		"requests": len(latencies) + errors,
-		"seconds":  rounded(seconds),
-		"p50":      percentile(.5),
-		"p99":      percentile(.99),
-		"errors":   errors,
-		"inserted": inserted,
-	}
-	if failure != nil {
-		result["failure"] = failure.Error()
-	}
-	line, err := json.Marshal(result)
-	must(err)
-	fmt.Printf("RESULT %s\n", line)
+	must(json.NewEncoder(os.Stdout).Encode(sum))
 }
 
 func main() {
@@ -200,18 +203,19 @@ func main() {
 		return
 	}
 	work := newWorkload(*workName)
-	time.AfterFunc(*lead+*duration+responseTimeout, func() { must(fmt.Errorf("the system does not answer")) })
-	// This finds the routes and opens the connections before the clock starts. With routing, there are more connections than clients.
+	// This finds the routes and opens the connections before the first turn. With routing, there are more connections than clients.
+	// A load that only adds records does not find these, and other errors will show in the turns.
+	watchdog := time.AfterFunc(responseTimeout, giveUp)
 	for i := 0; i < 2; i++ {
-		together(all, func(c *client) { must(c.store.read(keyOf(c.first), true)) })
+		together(all, func(c *client) { _ = c.store.read(keyOf(c.first), true) })
 	}
-	start := time.Now().Add(*lead)
-	if *rate > 0 {
-		openLoop(all, work, start)
-	} else {
-		closedLoop(all, work, start)
+	watchdog.Stop()
+	report(all, work, 0)
+	for lines := bufio.NewScanner(os.Stdin); lines.Scan(); {
+		length, err := time.ParseDuration(lines.Text())
+		must(err)
+		seconds := takeTurn(all, work, length)
+		must(work.checkScans())
+		report(all, work, seconds)
 	}
-	seconds := time.Since(start).Seconds()
-	must(work.checkScans())
-	report(all, seconds, work.inserts.acknowledged()-*records)
 }

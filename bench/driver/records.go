@@ -100,7 +100,7 @@ func (s *source) uuid() (id [idLength]byte) {
 	return id
 }
 
-// value returns a new value for a field. Outside YCSB it has the form of those of load/wrk.lua.
+// value returns a new value for a field. Outside YCSB it begins with a random id, so that each put changes its item.
 func (s *source) value() string {
 	if *isYcsb {
 		from := s.Intn(noiseBytes - fieldBytes)

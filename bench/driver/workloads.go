@@ -14,7 +14,7 @@ type mix struct {
 	choose                                           func(*workload, *source) int64
 }
 
-// The mixes of ../work.ts. Those of YCSB are its core workloads (Cooper et al., "Benchmarking Cloud Serving Systems with YCSB", 2010).
+// The mixes of ../harness/work.ts. Those of YCSB are its core workloads (Cooper et al., "Benchmarking Cloud Serving Systems with YCSB", 2010).
 var mixes = map[string]mix{
 	"put":     {put: 1, choose: uniform},
 	"get":     {read: 1, choose: uniform},
@@ -49,12 +49,16 @@ func newWorkload(name string) *workload {
 	if !isKnown {
 		must(fmt.Errorf("there is no workload %s", name))
 	}
-	return &workload{
+	work := &workload{
 		mix:     chosen,
 		popular: newZipfian(scrambledRanks, scrambledZeta),
-		recent:  newZipfian(float64(*records), zeta(*records)),
 		inserts: inserts{begun: *records, complete: *records, early: map[int64]bool{}},
 	}
+	// This takes time for each record, and a load of puts may have a billion keys.
+	if chosen.insert > 0 {
+		work.recent = newZipfian(float64(*records), zeta(*records))
+	}
+	return work
 }
 
 func uniform(_ *workload, s *source) int64   { return s.Int63n(*records) }
@@ -96,7 +100,7 @@ func (w *workload) next(to store, s *source) error {
 
 // checkScans fails if scans were short more often than the end of the table explains.
 func (w *workload) checkScans() error {
-	if *records >= 10*scanMax && float64(w.scanned) < 0.85*float64(w.wanted) {
+	if *records >= 10*scanMax && w.wanted >= 100*scanMax && float64(w.scanned) < 0.85*float64(w.wanted) {
 		return fmt.Errorf("scans returned %d of %d records", w.scanned, w.wanted)
 	}
 	return nil

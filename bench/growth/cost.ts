@@ -1,5 +1,4 @@
-import { readdirSync, readFileSync } from 'node:fs';
-import { bytesWrittenBy } from '../harness/proc.ts';
+import { bytesWrittenBy, threadSeconds } from '../harness/proc.ts';
 import type { Subject } from '../harness/rounds.ts';
 
 /** The resources used by all nodes together. */
@@ -10,15 +9,8 @@ export interface Cost {
 }
 
 export function costSinceStart({ pids }: Subject): Cost {
-  let [cpuMs, bytes] = [0, 0];
-  for (const pid of pids) {
-    // `stat` counts hundredths of seconds, and `schedstat` nanoseconds.
-    for (const thread of readdirSync(`/proc/${pid}/task`))
-      cpuMs +=
-        Number.parseInt(readFileSync(`/proc/${pid}/task/${thread}/schedstat`, 'utf8'), 10) / 1e6;
-    bytes += bytesWrittenBy(pid);
-  }
-  return { cpuMs, bytes };
+  const bytes = pids.reduce((sum, pid) => sum + bytesWrittenBy(pid), 0);
+  return { cpuMs: 1000 * threadSeconds(pids), bytes };
 }
 
 export async function costOf(subject: Subject, work: () => Promise<unknown>): Promise<Cost> {

@@ -1,4 +1,4 @@
-import { median } from './ratios.ts';
+import { meanRatio, median, ratiosInRounds } from './ratios.ts';
 import { figure, table } from './tables.ts';
 
 /** The figures of one round, by their units. */
@@ -40,14 +40,24 @@ export function withSpread(
   return low === high ? show(value) : `${show(value)} (${low}–${high})`;
 }
 
-/** The ratio of the medians, so that it agrees with their columns. Its spread is that of the ratios within each round. */
-export function ratioWithSpread(ours: readonly number[], theirs: readonly number[]): string {
-  const rounds = ours.map((value, i) => value / (theirs[i] ?? Number.NaN));
-  return withSpread(median(ours) / median(theirs), rounds, (ratio) => ratio.toFixed(2));
+/** The mean of the ratios within the rounds, followed by the lowest and the highest of them. */
+export function ratioWithSpread(
+  ours: readonly number[],
+  theirs: readonly number[],
+  decimals = 2,
+): string {
+  return withSpread(meanRatio(ours, theirs), ratiosInRounds(ours, theirs), (ratio) =>
+    ratio.toFixed(decimals),
+  );
+}
+
+/** The figure of each round in one unit. */
+export function figuresIn(unit: string, samples: readonly Sample[] = []): number[] {
+  return samples.map((sample) => sample[unit] ?? Number.NaN);
 }
 
 /** A table in Markdown, with the ratios of the first subject to each other one. */
-export function tableOf(rows: readonly Comparison[], omitted?: string): string {
+export function tableOf(rows: readonly Comparison[], omitted?: string, decimals = 2): string {
   const all = new Set(rows.flatMap(({ subjects }) => subjects.map(({ name }) => name)));
   const names = [...all].filter((name) => name !== omitted);
   return table(
@@ -59,7 +69,7 @@ export function tableOf(rows: readonly Comparison[], omitted?: string): string {
         title === rows[i - 1]?.title ? '' : title,
         unit,
         ...columns.map((rounds) => withSpread(median(rounds), rounds)),
-        ...columns.slice(1).map((theirs) => ratioWithSpread(columns[0] ?? [], theirs)),
+        ...columns.slice(1).map((theirs) => ratioWithSpread(columns[0] ?? [], theirs, decimals)),
       ];
     }),
   );

@@ -20,7 +20,6 @@ export const fromCondaForge = (command: string, packages: string): Tool => ({
   install: `micromamba install -c conda-forge ${packages}`,
 });
 
-export const WRK = debian('wrk');
 export const CHRT = debian('chrt', 'util-linux');
 export const GO = debian('go', 'golang-go');
 export const ETCD: Tool = { ...debian('etcd', 'etcd-server'), system: 'etcd' };

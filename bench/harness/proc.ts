@@ -67,6 +67,24 @@ export function processorSeconds(pids: readonly number[]): number {
   return pids.reduce((seconds, pid) => seconds + total(cpuOf(pid)), 0);
 }
 
+/** The same to the nanosecond, but without the threads that have ended. */
+export function threadSeconds(pids: readonly number[]): number {
+  let nanoseconds = 0;
+  for (const pid of pids) {
+    for (const id of readdirSync(`/proc/${pid}/task`)) {
+      try {
+        nanoseconds += Number.parseInt(
+          readFileSync(`/proc/${pid}/task/${id}/schedstat`, 'utf8'),
+          10,
+        );
+      } catch {
+        // The thread has just ended.
+      }
+    }
+  }
+  return nanoseconds / 1e9;
+}
+
 /** The processor time of these processes and all their descendants, including those that have ended. */
 export function familySeconds(pids: readonly number[]): number {
   const all = readdirSync('/proc').flatMap((name) => {
@@ -119,21 +137,26 @@ export function sleep(ms: number): Promise<void> {
 }
 
 /** How busy the processes are together during `ms` milliseconds, in cores. */
-export async function loadOf(pids: readonly number[], ms: number): Promise<number> {
-  const before = processorSeconds(pids);
+export async function loadOf(
+  pids: readonly number[],
+  ms: number,
+  secondsOf = processorSeconds,
+): Promise<number> {
+  const before = secondsOf(pids);
   const began = performance.now();
   await sleep(ms);
-  return (1000 * (processorSeconds(pids) - before)) / (performance.now() - began);
+  return (1000 * (secondsOf(pids) - before)) / (performance.now() - began);
 }
 
 const QUIET_LOAD = 0.1;
 const QUIET_MS = 250;
 const QUIET_TRIES = 40;
 
-/** Waits until the processes have finished the work that their last load has left, for ten seconds at most. */
-export async function quiet(pids: readonly number[]): Promise<void> {
-  if (process.platform !== 'linux') return sleep(4 * QUIET_MS);
+/** Waits until the processes have finished the work that their last load has left, and rest for one window. It tries 40 windows at most. */
+export async function quiet(pids: readonly number[], windowMs = QUIET_MS): Promise<void> {
+  if (process.platform !== 'linux') return sleep(4 * windowMs);
   for (let tries = 0; tries < QUIET_TRIES; tries++) {
-    if ((await loadOf(pids, QUIET_MS)) < QUIET_LOAD) return;
+    // A thread that ends takes its time along, so that the load may be negative.
+    if (Math.abs(await loadOf(pids, windowMs, threadSeconds)) < QUIET_LOAD) return;
   }
 }

@@ -72,7 +72,16 @@ export function launch(
 /** Starts a program of bench/ that communicates by messages, which may contain typed arrays. If it ends, the run ends, too. */
 export function launchWorker(name: string, program: string): ChildProcess {
   const args = [...process.execArgv, program];
-  return endsTheRun(name, start(process.execPath, args, {}, undefined, true));
+  return endsTheRun(name, start(process.execPath, args, {}, undefined, 'messages'));
+}
+
+/** Starts a program that reads its standard input. If it ends before {@link stop}, the run ends, too. */
+export function launchWithInput(
+  name: string,
+  command: string,
+  args: readonly string[],
+): ChildProcess {
+  return endsTheRun(name, start(command, args, {}, undefined, 'input'));
 }
 
 function endsTheRun(name: string, child: ChildProcess): ChildProcess {
@@ -142,10 +151,15 @@ function start(
   args: readonly string[],
   env: NodeJS.ProcessEnv,
   cwd?: string,
-  withMessages = false,
+  channel?: 'messages' | 'input',
 ): ChildProcess {
   const child = spawn(command, args, {
-    stdio: ['ignore', 'pipe', 'pipe', ...(withMessages ? (['ipc'] as const) : [])],
+    stdio: [
+      channel === 'input' ? 'pipe' : 'ignore',
+      'pipe',
+      'pipe',
+      ...(channel === 'messages' ? (['ipc'] as const) : []),
+    ],
     serialization: 'advanced',
     detached: true,
     env: { ...process.env, ...env },

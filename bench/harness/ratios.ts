@@ -14,3 +14,14 @@ export function median(values: readonly number[]): number {
   ];
   return (low + high) / 2;
 }
+
+/** The ratio within each round. Only figures of one round have met the same noise. */
+export function ratiosInRounds(ours: readonly number[], theirs: readonly number[]): number[] {
+  return ours.map((value, round) => value / (theirs[round] ?? Number.NaN));
+}
+
+/** The geometric mean of the ratios within the rounds, which is the inverse for the opposite order. It is NaN if a round is missing. */
+export function meanRatio(ours: readonly number[], theirs: readonly number[]): number {
+  const ratios = ratiosInRounds(ours, theirs);
+  return Math.exp(ratios.reduce((sum, ratio) => sum + Math.log(ratio), 0) / ratios.length);
+}

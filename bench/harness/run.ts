@@ -2,17 +2,28 @@ import { spawnSync } from 'node:child_process';
 import { cpus, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { publish } from '../report/publish.ts';
-import type { Origin } from '../report/report.ts';
-import { type Comparison, comparisonsOf, type Sample, tableOf } from './comparison.ts';
+import { type Origin, RATE, RELATIVE } from '../report/report.ts';
+import { type Comparison, comparisonsOf, figuresIn, type Sample, tableOf } from './comparison.ts';
 import { EXIT } from './exit-codes.ts';
 import { checkNeeds, type Need } from './needs.ts';
-import { processorSeconds, quiet } from './proc.ts';
 import { refuse, stopAll } from './processes.ts';
 import { Profiler } from './profile.ts';
+import { ratiosInRounds } from './ratios.ts';
 import { buildRevision, type Revision } from './revision.ts';
-import { inRounds, type Subject, warmUp } from './rounds.ts';
+import { inRounds, type Subject } from './rounds.ts';
 import { makeDirectory } from './settings.ts';
 import { figure } from './tables.ts';
+import {
+  fittedTurnMs,
+  type Pace,
+  type Player,
+  playRound,
+  type Score,
+  sampleOf,
+  TURN_MS,
+  type Turn,
+  warmUp,
+} from './turns.ts';
 import { Judges } from './verdicts.ts';
 
 export const TREE = join(import.meta.dirname, '..', '..');
@@ -20,12 +31,16 @@ export const TREE = join(import.meta.dirname, '..', '..');
 // The options that the harness acts on. A scenario accepts those that it lists, and may give them other defaults.
 export const SERVERS = { data: tmpdir(), port: 9200 };
 export const TIMING = { seconds: 2, rounds: 5, 'warm-up': 30 };
+/** With the default of `--turn-ms`, the scenario and the latency of its requests decide. */
+export const TURNS = { ...TIMING, seconds: 4, 'turn-ms': 0 };
 export const BUILDS = { compare: '', profile: false };
 export const PUBLISH = { publish: '' };
-const COMMON = { ...SERVERS, ...TIMING, ...BUILDS, ...PUBLISH };
+const COMMON = { ...SERVERS, ...TURNS, ...BUILDS, ...PUBLISH };
 
 /** The number of ports that each system gets. */
 const PORTS = 200;
+/** Each row begins with an unmeasured round of this length, which shows how long its requests take. */
+const REHEARSAL_SECONDS = 0.5;
 
 /** A built tree, and how to start its nodes. */
 export interface Build extends Revision {
@@ -33,19 +48,8 @@ export interface Build extends Revision {
   readonly nodeOptions: readonly string[];
 }
 
-/** A load whose processor time is measured. */
-export interface Workload<One> {
-  /** Returns the number of items or requests that it has completed. */
-  load(subject: One, seconds: number): Promise<number>;
-  /** Waits for work that the servers would otherwise do during the turn of another subject. */
-  drain?(subject: One): Promise<void>;
-}
-
-export interface TimedRow<One> {
-  readonly title: string;
-  readonly subjects: readonly One[];
-  readonly workload: Workload<One>;
-}
+/** What a scenario may choose about its turns. */
+export type Turns = Partial<Pick<Pace, 'turnMs' | 'leadMs'>>;
 
 /** One run of a scenario: its options, directory, ports, warm-up, rounds, results and verdicts. */
 export class Run<Values extends object = object> extends Judges {
@@ -120,7 +124,7 @@ export class Run<Values extends object = object> extends Judges {
     }
   }
 
-  /** Measures the subjects in alternating rounds, without a warm-up. */
+  /** Measures whole jobs, one at a time and in alternating order. */
   async compare<One extends Pick<Subject, 'name'>>(
     title: string,
     subjects: readonly One[],
@@ -129,62 +133,64 @@ export class Run<Values extends object = object> extends Judges {
     this.record(title, subjects, await inRounds(subjects, this.#common.rounds, measure));
   }
 
-  async warmUp<One extends Subject>(
-    subjects: readonly One[],
-    load: (subject: One, seconds: number) => Promise<unknown>,
-  ): Promise<void> {
-    for (const one of subjects) await warmUp(one, this.#common['warm-up'], () => load(one, 1));
-    await Promise.all(subjects.map(({ pids }) => quiet(pids)));
+  /** Loads all players for `--warm-up` seconds. */
+  warmUp(players: readonly Player[]): Promise<void> {
+    return warmUp(players, this.#common['warm-up']);
   }
 
-  /** Warms the subjects up, and compares the processor time of their servers until these have come to rest. */
-  time<One extends Subject>(
-    title: string,
-    subjects: readonly One[],
-    workload: Workload<One>,
-  ): Promise<void> {
-    return this.#time([{ title, subjects, workload }]);
+  /** Measures players in turns, and records them as the columns of one row. Returns the rounds of each. */
+  async inTurns(title: string, players: readonly Player[], turns?: Turns): Promise<Sample[][]> {
+    const samples = await this.#play(title, players, turns);
+    this.record(title, players, samples);
+    return samples;
   }
 
-  /** Times rows in alternating rounds, so that they can be compared with each other. A profile needs each row in one piece. */
-  async timeInTurn<One extends Subject>(rows: readonly TimedRow<One>[]): Promise<void> {
-    if (!this.profiler) return this.#time(rows);
-    for (const row of rows) await this.#time([row]);
-  }
-
-  async #time<One extends Subject>(rows: readonly TimedRow<One>[]): Promise<void> {
-    const settle = async (workload: Workload<One>, subject: One) => {
-      await workload.drain?.(subject);
-      await quiet(subject.pids);
-    };
-    for (const { subjects, workload } of rows) {
-      await this.warmUp(subjects, (subject, seconds) => workload.load(subject, seconds));
-      if (workload.drain) await Promise.all(subjects.map((one) => settle(workload, one)));
+  /** The same for the features of one build. Each player gets a row with its name as the title, and with its ratios to the first one. */
+  async againstFirst(players: readonly Player[], turns?: Turns): Promise<Sample[][]> {
+    const samples = await this.#play(players[0]?.name ?? '', players, turns);
+    for (const [i, { name }] of players.entries()) {
+      const rounds = samples[i] ?? [];
+      const ratios = ratiosInRounds(figuresIn(RATE, rounds), figuresIn(RATE, samples[0]));
+      const all = rounds.map((sample, round) => ({ ...sample, [RELATIVE]: ratios[round] ?? 0 }));
+      this.record(name, [{ name: 'Flotilla' }], [all]);
     }
-    const turns = rows.flatMap((row) => row.subjects.map((subject) => ({ ...row, subject })));
-    const [first] = turns;
-    if (!first) return;
+    return samples;
+  }
+
+  async #play(title: string, players: readonly Player[], turns: Turns = {}): Promise<Sample[][]> {
+    const [first] = players;
+    if (!first) return [];
+    const pace = await this.#paceOf(players, turns);
+    console.log(`${title}: turns of ${figure(pace.turnMs, 2)} ms`);
+    const scores = players.map((): Score[] => []);
     const rounds = async () => {
-      let total = 0;
-      const samples = await inRounds(turns, this.#common.rounds, async ({ subject, workload }) => {
-        const [before, began] = [processorSeconds(subject.pids), performance.now()];
-        const count = await workload.load(subject, this.#common.seconds);
-        const rate = (1000 * count) / (performance.now() - began);
-        await settle(workload, subject);
-        if (subject === first.subject) total += count;
-        return { µs: (1e6 * (processorSeconds(subject.pids) - before)) / count, 'a second': rate };
-      });
-      for (const { title, subjects } of rows)
-        this.record(title, subjects, samples.splice(0, subjects.length));
-      return total;
+      for (let round = 0; round < this.#common.rounds; round++)
+        for (const [i, score] of (await playRound(players, pace)).entries()) scores[i]?.push(score);
+      return turnsOf(scores[0]).reduce((sum, { count }) => sum + count, 0);
     };
-    await (this.profiler?.measure(first.title, first.subject.pids, rounds) ?? rounds());
+    await (this.profiler?.measure(title, first.pids, rounds) ?? rounds());
+    for (const [i, { name }] of players.entries()) {
+      const failures = turnsOf(scores[i]).flatMap((turn) => turn.failures);
+      if (failures.length === 0) continue;
+      console.log(`${name}: ${failures[0]}`);
+      this.checks.equal(`${title}: requests to ${name} that failed`, failures.length, 0);
+    }
+    return scores.map((all) => all.map(sampleOf));
+  }
+
+  async #paceOf(players: readonly Player[], { turnMs = TURN_MS, leadMs }: Turns): Promise<Pace> {
+    const { seconds, 'turn-ms': given } = this.#common;
+    const rehearsal = await playRound(players, { seconds: REHEARSAL_SECONDS, turnMs });
+    // A single player has nobody to take turns with.
+    const fitted =
+      players.length > 1 ? fittedTurnMs({ seconds, turnMs }, rehearsal) : 1000 * seconds;
+    return { seconds, turnMs: given || fitted, leadMs };
   }
 
   /** Prints the results and verdicts, publishes them unless a check has failed, and ends the process with its servers. */
   async finish(): Promise<never> {
     const rows = this.#rows;
-    if (rows.length > 0) console.log(`\n${tableOf(rows)}`);
+    if (rows.length > 0) console.log(`\n${tableOf(rows, undefined, 3)}`);
     if (this.profiler) await stopAll();
     this.profiler?.print();
     const missed = this.targets.print();
@@ -198,6 +204,10 @@ export class Run<Values extends object = object> extends Judges {
     if (this.#common.publish) publish(TREE, { [this.#common.publish]: published });
     process.exit(missed > 0 ? EXIT.missed : 0);
   }
+}
+
+function turnsOf(scores: readonly Score[] = []): Turn[] {
+  return scores.flatMap(({ turns }) => turns);
 }
 
 function originOf(command: string): Origin {

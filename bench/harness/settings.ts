@@ -7,8 +7,6 @@ export interface Settings {
   readonly table: string;
   readonly keys: number;
   readonly valueBytes: number;
-  /** How long the driver runs a closed loop before it measures. */
-  readonly leadSeconds?: number;
   /** Whether the items are the records of YCSB, which have keys and sizes of their own. */
   readonly isYcsb?: boolean;
   /** How many different values each of the attributes a, b and c has. Undefined: the items do not have them. */

@@ -1,5 +1,4 @@
 /** Tells the threads of a Flotilla node apart. */
-import { readlinkSync } from 'node:fs';
 import { type Thread, threadsOf, total } from './proc.ts';
 
 export const MAIN = 'main thread';
@@ -50,16 +49,4 @@ export function spent(pids: readonly number[]): Spent {
     });
   }
   return { byRole, kernel };
-}
-
-/** The main thread of Node.js is followed by one for delayed tasks and by V8's four workers. */
-const V8_THREADS = 5;
-
-/** The processor time of V8's background threads in those of the processes that run Node.js, or 0 on a system without /proc. */
-export function compilerSeconds(pids: readonly number[]): number {
-  if (process.platform !== 'linux') return 0;
-  return pids
-    .filter((pid) => readlinkSync(`/proc/${pid}/exe`) === process.execPath)
-    .flatMap((pid) => threadsOf(pid).slice(1, 1 + V8_THREADS))
-    .reduce((seconds, { time }) => seconds + total(time), 0);
 }

@@ -1,4 +1,4 @@
-/** The kinds of load. `driver/workloads.go` defines all of them, and `load/wrk.lua` those that are not YCSB's. */
+/** The kinds of load. `driver/workloads.go` defines them. */
 export const WORKS = {
   put: { name: 'writes' },
   get: { name: 'consistent reads' },
@@ -27,9 +27,11 @@ export interface Load {
   readonly connections: number;
   /** The requests a second that an open loop offers. Without it, each connection sends its next request when it has a response. */
   readonly rate?: number | undefined;
+  /** How long a closed loop runs in each turn before it is measured. */
+  readonly leadSeconds?: number;
 }
 
-/** Rounds up to a multiple of the nodes, because wrk gives each node the same number of connections. A single connection stays one. */
+/** Rounds up to a multiple of the nodes, so that each gets the same number of connections. A single connection stays one. */
 export function roundUp(connections: number, nodes = 3): number {
   return connections === 1 ? 1 : Math.ceil(connections / nodes) * nodes;
 }

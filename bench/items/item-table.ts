@@ -4,7 +4,7 @@ import { open } from 'lmdb';
 import { ENVIRONMENT, RECORDS } from '../../src/platform/lmdb/options.ts';
 import type { Cluster } from '../systems/cluster.ts';
 import { DEFINITION } from '../systems/definitions.ts';
-import { type Key, LARGE_TOTAL } from './items.ts';
+import { type Change, type Key, LARGE_TOTAL } from './items.ts';
 
 const LOADERS = 16;
 const PROJECTED = ['sk', 'status', 'total'] as const;
@@ -69,13 +69,14 @@ export class ItemTable {
     );
   }
 
-  update(Key: Key, status: string, updatedAt: string): Promise<unknown> {
-    return this.#send('UpdateItem', {
-      Key,
-      UpdateExpression: 'SET #status = :status, updatedAt = :at',
-      ExpressionAttributeNames: { '#status': 'status' },
-      ExpressionAttributeValues: { ':status': { S: status }, ':at': { S: updatedAt } },
-    });
+  update(change: Change): Promise<unknown> {
+    return this.#send('UpdateItem', updateOf(change));
+  }
+
+  /** Returns whether the transaction has committed. It may be cancelled in a conflict with another one. */
+  transact(changes: readonly Change[]): Promise<boolean> {
+    const updates = changes.map((change) => ({ Update: { ...this.#source, ...updateOf(change) } }));
+    return this.cluster.client.transact(updates);
   }
 
   async get(Key: Key): Promise<void> {
@@ -127,4 +128,14 @@ export class ItemTable {
   #send(operation: string, content: object): Promise<string> {
     return this.cluster.client.send(operation, JSON.stringify({ ...this.#source, ...content }));
   }
+}
+
+function updateOf({ Key, status, updatedAt }: Change): object {
+  return {
+    Key,
+    UpdateExpression: 'SET #status = :status, updatedAt = :at',
+    ConditionExpression: 'attribute_exists(pk)',
+    ExpressionAttributeNames: { '#status': 'status' },
+    ExpressionAttributeValues: { ':status': { S: status }, ':at': { S: updatedAt } },
+  };
 }

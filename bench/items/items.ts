@@ -2,6 +2,13 @@ import { Draws, type Item } from '../shapes.ts';
 
 export type Key = Readonly<Record<'pk' | 'sk', { readonly S: string }>>;
 
+/** A new status and time for an item. */
+export interface Change {
+  readonly Key: Key;
+  readonly status: string;
+  readonly updatedAt: string;
+}
+
 /** The Scan keeps the items whose `total` is above this, which is one in a hundred. */
 export const LARGE_TOTAL = 990;
 
@@ -24,6 +31,13 @@ export class Items {
 
   anyKey(): Key {
     return this.draws.pick(this.#keys);
+  }
+
+  /** A change of any item but that of `other`. */
+  anyChange(other?: Change): Change {
+    let Key = this.anyKey();
+    while (Key === other?.Key) Key = this.anyKey();
+    return { Key, status: this.draws.status(), updatedAt: this.draws.date() };
   }
 
   /** An item with a new status, total and time. */

@@ -64,6 +64,18 @@ export class Client {
     return JSON.parse(await this.send(operation, JSON.stringify(content), position)) as Body;
   }
 
+  /** Returns false if the transaction was cancelled in a conflict with another one. */
+  async transact(TransactItems: readonly object[], position?: number): Promise<boolean> {
+    const body = JSON.stringify({ ClientRequestToken: randomUUID(), TransactItems });
+    try {
+      await this.send('TransactWriteItems', body, position);
+      return true;
+    } catch (error) {
+      if (String(error).includes('TransactionConflict')) return false;
+      throw error;
+    }
+  }
+
   /** Writes items, which are given as JSON, until none is left unprocessed. */
   async writeBatch(table: string, items: readonly string[]): Promise<void> {
     let left = `{"${table}":[${items.map((item) => `{"PutRequest":{"Item":${item}}}`).join()}]}`;
@@ -108,7 +120,7 @@ export class Client {
     this.#idle.clear();
   }
 
-  /** A node closes a connection that was idle while another system had its turn. */
+  /** A node closes a connection that was idle for a minute. */
   #insist(port: number, request: Buffer): Promise<Reply> {
     return this.#exchange(port, request).catch(() => this.#exchange(port, request));
   }

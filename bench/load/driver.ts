@@ -1,9 +1,11 @@
 import { mkdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
-import { giveUp, run } from '../harness/processes.ts';
+import { createInterface } from 'node:readline';
+import { giveUp, launchWithInput, run, stop } from '../harness/processes.ts';
+import type { Subject } from '../harness/rounds.ts';
 import type { Settings } from '../harness/settings.ts';
-import type { Action } from '../harness/work.ts';
-import { type Figures, readFigures } from './figures.ts';
+import type { Player, Turn } from '../harness/turns.ts';
+import type { Load } from '../harness/work.ts';
 
 const SOURCES = join(import.meta.dirname, '..', 'driver');
 const CACHE = join(import.meta.dirname, '..', '..', 'node_modules', '.cache');
@@ -24,6 +26,17 @@ export interface Route {
   readonly flags?: readonly string[];
 }
 
+/** A process of the driver, which keeps its connections until it is disposed of. */
+export type Session = Player & AsyncDisposable;
+
+/** The line that `driver/main.go` prints when it is ready, and after each turn. */
+interface Result {
+  readonly seconds: number;
+  readonly microseconds: readonly number[];
+  readonly failures: readonly string[];
+  readonly records: number;
+}
+
 /** The load generator in `driver/`, for one table of one system. */
 export class Driver {
   readonly #protocol: keyof typeof PACKAGES;
@@ -39,31 +52,39 @@ export class Driver {
 
   /** Writes every record once. */
   async fill(route: Route): Promise<void> {
-    await this.#run(route, FILL_CLIENTS, ['-fill']);
+    await run(await this.#compiled(), [...this.#flagsOf(route, FILL_CLIENTS), '-fill']);
   }
 
-  /** With a `rate`, the loop is open, and offers that many operations a second. */
-  async load(
-    route: Route,
-    action: Action,
-    clients: number,
-    seconds: number,
-    rate = 0,
-  ): Promise<Figures> {
-    const flags = ['-work', action, '-d', `${seconds}s`, '-rate', String(rate)];
-    flags.push('-lead', `${this.#settings.leadSeconds ?? 0}s`);
-    const { inserted = 0, ...figures } = readFigures(await this.#run(route, clients, flags));
-    this.#records += inserted;
-    return figures;
+  /** Resolves when the clients of the load have connected to the servers of the subject. */
+  async connect({ name, pids }: Subject, route: Route, load: Load): Promise<Session> {
+    const { action, connections, rate = 0, leadSeconds = 0 } = load;
+    const child = launchWithInput(`the driver for ${name}`, await this.#compiled(), [
+      ...this.#flagsOf(route, connections),
+      ...['-work', action, '-rate', String(rate), '-lead', `${leadSeconds}s`],
+    ]);
+    const { stdin, stdout } = child;
+    if (!stdin || !stdout) throw new Error('the driver must have pipes');
+    const lines = createInterface(stdout);
+    const nextResult = () =>
+      new Promise<Result>((resolve) => lines.once('line', (line) => resolve(JSON.parse(line))));
+    const takeTurn = async (ms: number): Promise<Turn> => {
+      stdin.write(`${ms.toFixed(3)}ms\n`);
+      const { seconds, microseconds, failures, records } = await nextResult();
+      this.#records = Math.max(this.#records, records);
+      const latenciesMs = microseconds.map((one) => one / 1000);
+      return { count: latenciesMs.length, seconds, latenciesMs, failures };
+    };
+    await nextResult();
+    return { name, pids, takeTurn, [Symbol.asyncDispose]: () => stop(child) };
   }
 
-  async #run(route: Route, clients: number, flags: readonly string[]): Promise<string> {
+  #flagsOf(route: Route, clients: number): string[] {
     const { table, valueBytes, isYcsb = false } = this.#settings;
-    return run(await this.#compiled(), [
+    return [
       ...['-endpoints', route.ports.map((port) => `127.0.0.1:${port}`).join(',')],
       ...['-table', table, '-records', String(this.#records), '-size', String(valueBytes)],
-      ...[`-ycsb=${isYcsb}`, '-clients', String(clients), ...(route.flags ?? []), ...flags],
-    ]);
+      ...[`-ycsb=${isYcsb}`, '-clients', String(clients), ...(route.flags ?? [])],
+    ];
   }
 
   /** Compiles the program with Debian's Go packages, unless it is newer than its sources. */
@@ -84,4 +105,14 @@ export class Driver {
     );
     return program;
   }
+}
+
+/** Opens a session for each of these. Disposing of the list ends all sessions. */
+export async function connectEach<One>(
+  all: readonly One[],
+  connect: (one: One) => Promise<Session>,
+): Promise<Session[] & AsyncDisposable> {
+  const [sessions, stack] = [[] as Session[], new AsyncDisposableStack()];
+  for (const one of all) sessions.push(stack.use(await connect(one)));
+  return Object.assign(sessions, { [Symbol.asyncDispose]: () => stack.disposeAsync() });
 }

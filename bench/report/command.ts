@@ -4,26 +4,29 @@ import { EXIT } from '../harness/exit-codes.ts';
 import { namesOf, someOf } from '../harness/options.ts';
 import { TREE } from '../harness/run.ts';
 import type { Scenario } from '../harness/scenario.ts';
-import { publish } from './publish.ts';
+import { publish, readReport } from './publish.ts';
+import type { Published } from './report.ts';
 
 /** The run that measures each part of docs/benchmarks.json. The last five make the table of features. */
 export const PARTS = {
-  requests: 'bench requests --vs etcd --seconds 2',
-  ycsb: 'bench requests --ycsb --keys 50000 --seconds 2',
-  steady: 'bench steady',
-  'scale-out': 'bench scale-out --warm-up 40',
+  requests: 'bench requests --vs etcd --seconds 2 --rounds 3 --warm-up 40',
+  steady: 'bench steady --rows put --rates 200 --seconds 3 --rounds 3 --warm-up 40',
+  ycsb: 'bench requests --ycsb --keys 20000 --seconds 1 --rounds 3 --warm-up 8',
+  suite: 'bench suite --rows items,mixed --rounds 3',
+  'scale-out': 'bench scale-out --no-etcd --seconds 2 --rounds 3 --warm-up 50',
   'sick-node':
     'soak sick-node --rows killed,frozen,delay --via direct,client,haproxy,etcd --times 1',
-  large: 'bench bulk-large --items 2000000',
-  bulk: 'bench bulk --vs mongodb --rounds 1',
-  writes: 'bench writes --rows put,recovery,stream,indexes,all --warm-up 8',
-  indexes: 'bench indexes --rows count --seconds 2',
-  transactions: 'bench transactions --seconds 1 --keys 30000 --connections 64 --warm-up 4',
-  protection: 'bench protection --rows get,get-any --seconds 4 --rounds 3 --warm-up 8',
-  replicas: 'bench replicas --warm-up 30 --rounds 5 --seconds 5',
+  large: 'bench bulk-large --items 1000000',
+  writes:
+    'bench writes --rows put,recovery,stream,indexes,all --keys 10000 --seconds 2 --rounds 3 --warm-up 40',
+  indexes: 'bench indexes --rows count --seconds 2 --rounds 3',
+  transactions:
+    'bench transactions --items 2,25 --connections 64 --keys 30000 --seconds 1 --rounds 3',
+  protection: 'bench protection --rows get --seconds 1 --rounds 3',
+  replicas: 'bench replicas --seconds 2 --rounds 3 --warm-up 40',
 };
 
-const DEFAULTS = { parts: someOf(namesOf(PARTS)), rewrite: false };
+const DEFAULTS = { parts: someOf(namesOf(PARTS), []), rewrite: false };
 
 export const report: Scenario<typeof DEFAULTS> = {
   about:
@@ -31,7 +34,11 @@ export const report: Scenario<typeof DEFAULTS> = {
   defaults: DEFAULTS,
   tiny: ['--rewrite'],
   async play({ options, checks }) {
-    for (const part of options.rewrite ? [] : options.parts) {
+    const stored = readReport(TREE);
+    const missing = () => namesOf(PARTS).filter((part) => !isCurrent(PARTS[part], stored[part]));
+    const parts = options.rewrite ? [] : options.parts.length > 0 ? options.parts : missing();
+    for (const [i, part] of parts.entries()) {
+      console.log(`\n[${process.uptime().toFixed(0)} s] ${part}, part ${i + 1} of ${parts.length}`);
       const [script, ...args] = PARTS[part].split(' ');
       const program = join(TREE, 'bench', script === 'soak' ? 'soak' : '', 'main.ts');
       const all = [...process.execArgv, program, ...args, '--publish', part];
@@ -43,3 +50,23 @@ export const report: Scenario<typeof DEFAULTS> = {
     publish(TREE, {});
   },
 };
+
+/** Whether stored figures come from this command, this Node.js and the present `src/`, so that a report need not measure them again. */
+export function isCurrent(
+  command: string,
+  stored: Published | undefined,
+  hasPresentSource = isUnchangedSince,
+): boolean {
+  return (
+    stored?.command === `npm run ${command.replace(' ', ' -- ')}` &&
+    stored.versions['Node.js'] === process.versions.node &&
+    stored.commit !== undefined &&
+    hasPresentSource(stored.commit)
+  );
+}
+
+/** Git does not know a commit that was recorded "with changes". */
+function isUnchangedSince(commit: string): boolean {
+  const args = ['-C', TREE, 'diff', '--quiet', '--end-of-options', commit, '--', 'src'];
+  return spawnSync('git', args).status === 0;
+}

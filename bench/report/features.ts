@@ -1,8 +1,20 @@
 /** The table of what features cost, from the parts `writes`, `indexes`, `transactions`, `protection` and `replicas`. */
-import { median } from '../harness/ratios.ts';
+import { meanRatio } from '../harness/ratios.ts';
 import { table } from '../harness/tables.ts';
 import { withOrigin } from './parts.ts';
-import { ALL_FEATURES, RATE, RELATIVE, type Report, roundsOf } from './report.ts';
+import { ALL_FEATURES, type Published, RATE, type Report, roundsOf } from './report.ts';
+
+/** The requests that were compared, and the ratios of their rate and processor time. */
+type Cells = readonly [requests: string, rate: number, time: number];
+
+/** Compares rows of one run with its row `without`. */
+function against(requests: string, run: Published | undefined, without: string) {
+  return (title: string): Cells => {
+    const ratio = (unit: string) =>
+      meanRatio(roundsOf(run, title, unit), roundsOf(run, without, unit));
+    return [requests, ratio(RATE), ratio('µs')];
+  };
+}
 
 export function featuresOf({
   writes,
@@ -11,20 +23,26 @@ export function featuresOf({
   protection,
   replicas,
 }: Report): string {
-  const rateOfOrders = (title: string) => median(roundsOf(writes, title, RATE));
-  const ofOrders = (title: string) =>
-    ['puts of orders', rateOfOrders(title) / rateOfOrders('PutItem, bare table')] as const;
-  const ofPuts = (title: string, part = indexes) =>
-    ['puts of 256 bytes', median(roundsOf(part, title, RELATIVE))] as const;
-  const ofTransactions = (title: string) => ofPuts(`${title}, 66 connections`, transactions);
+  const ofOrders = against('puts of orders', writes, 'PutItem, bare table');
+  const ofPuts = against('puts of 256 bytes', indexes, 'no index');
+  const ofTransactions = (title: string) =>
+    against(
+      'puts of 256 bytes',
+      transactions,
+      'PutItem, 66 connections',
+    )(`${title}, 66 connections`);
   const ofReads = (title: string) =>
-    [
+    against(
       'consistent reads',
-      median(roundsOf(protection, `consistent reads, ${title}`, RELATIVE)),
-    ] as const;
-  const rateWith = (count: number) =>
-    median(roundsOf(replicas, 'PutItem', RATE, `${count} replicas`));
-  const features = {
+      protection,
+      'consistent reads, neither',
+    )(`consistent reads, ${title}`);
+  const ofFive = (unit: string) =>
+    meanRatio(
+      roundsOf(replicas, 'PutItem', unit, '5 replicas'),
+      roundsOf(replicas, 'PutItem', unit, '3 replicas'),
+    );
+  const features: Record<string, Cells> = {
     'point-in-time recovery': ofOrders('PutItem with recovery'),
     'a stream with both images': ofOrders('PutItem with a stream'),
     'two global indexes that project everything': ofOrders('PutItem with two indexes'),
@@ -35,17 +53,19 @@ export function featuresOf({
     'a transaction of 2 items across groups': ofTransactions('2 items across groups'),
     'a transaction of 25 items in one shard': ofTransactions('25 items in one shard'),
     'a transaction of 25 items across groups': ofTransactions('25 items across groups'),
-    'five replicas instead of three, on five nodes': [
-      'puts of orders',
-      rateWith(5) / rateWith(3),
-    ] as const,
+    'five replicas instead of three, on five nodes': ['puts of orders', ofFive(RATE), ofFive('µs')],
     authentication: ofReads('authentication'),
     TLS: ofReads('TLS'),
     'authentication and TLS': ofReads('both'),
   };
   const rows = Object.entries(features)
-    .filter(([, [, ratio]]) => Number.isFinite(ratio))
-    .map(([feature, [requests, ratio]]) => [feature, requests, ratio.toFixed(2)]);
+    .filter(([, [, rate]]) => Number.isFinite(rate))
+    .map(([feature, [requests, ...ratios]]) => [
+      feature,
+      requests,
+      ...ratios.map((one) => one.toFixed(2)),
+    ]);
   const runs = [writes, indexes, transactions, protection, replicas].flatMap((run) => run ?? []);
-  return withOrigin(table(['feature', 'requests'], ['rate ÷ without the feature'], rows), runs);
+  const headings = ['rate ÷ without the feature', 'processor time ÷ without'];
+  return withOrigin(table(['feature', 'requests'], headings, rows), runs);
 }

@@ -1,5 +1,5 @@
 /** The paragraph and the chart of the project's README. */
-import { median } from '../harness/ratios.ts';
+import { meanRatio, median } from '../harness/ratios.ts';
 import { figure } from '../harness/tables.ts';
 import { ALL_FEATURES, RATE, type Report, roundsOf } from './report.ts';
 import { growthOf, SCALING_CHART } from './scale-out.ts';
@@ -7,11 +7,11 @@ import { growthOf, SCALING_CHART } from './scale-out.ts';
 const WIDTH = 140;
 
 export function headlineOf({ requests, steady, writes, 'scale-out': scaleOut }: Report): string {
-  const rateOf = (work: string, subject?: string) =>
-    median(roundsOf(requests, `${work}, 66 connections`, RATE, subject));
+  const ratesOf = (work: string, subject?: string) =>
+    roundsOf(requests, `${work}, 66 connections`, RATE, subject);
   const [puts, gets] = ['writes', 'consistent reads'].map((work) => ({
-    rate: figure(rateOf(work)),
-    times: (rateOf(work) / rateOf(work, 'etcd')).toFixed(2),
+    rate: figure(median(ratesOf(work))),
+    times: meanRatio(ratesOf(work), ratesOf(work, 'etcd')).toFixed(2),
   }));
   const ms = (unit: string, subject?: string) =>
     figure(median(roundsOf(steady, 'PutItem, 200 a second', unit, subject)));

@@ -1,5 +1,5 @@
 /** The marked parts of docs/benchmarks.md and bench/README.md that the results of one run become. */
-import { ratioWithSpread, tableOf } from '../harness/comparison.ts';
+import { ratioWithSpread, tableOf, withSpread } from '../harness/comparison.ts';
 import { median } from '../harness/ratios.ts';
 import { figure, table } from '../harness/tables.ts';
 import { type Published, RATE, roundsOf, titlesOf } from './report.ts';
@@ -29,6 +29,7 @@ const REQUESTS: readonly Column[] = [
   ['processor time', shown('µs', 3, { suffix: ' µs' })],
   against('etcd'),
 ];
+const LATENCY_AND_TIME = ['µs', 'p50 ms', 'p99 ms'];
 const COSTS = ['seconds', 'µs an item', 'bytes written for an item'];
 const ROUTES = {
   direct: 'a client of the other two nodes',
@@ -55,24 +56,24 @@ const TABLES: Readonly<Record<string, (published: Published) => string>> = {
     'one of three nodes',
     Object.entries(ROUTES).map(([route, heading]) => [heading, waitsAt(route)]),
   ),
-  // The part `bulk` has the one rate of a backup.
-  large: byTitle(
-    'step',
+  large: byTitle('step', [
+    ...COSTS.map((unit): Column => [unit, shown(unit, 2)]),
     [
-      ...COSTS.map((unit): Column => [unit, shown(unit, 2)]),
-      [
-        'slowest request of the client',
-        shown('worst latency, ms', 2, { suffix: ' s', divisor: 1000 }),
-      ],
-      ['reads a second', shown('reads a second', 2)],
+      'slowest request of the client',
+      shown('worst latency, ms', 2, { suffix: ' s', divisor: 1000 }),
     ],
-    'backup',
-  ),
-  bulk: byTitle(
-    'work',
-    COSTS.flatMap((unit): Column[] => [
-      [unit, shown(unit, 2)],
-      ['MongoDB', shown(unit, 2, { subject: 'MongoDB' })],
+    ['reads a second', shown('reads a second', 2)],
+  ]),
+  steady: ({ rows, revision }) =>
+    tableOf(
+      rows.filter(({ unit }) => LATENCY_AND_TIME.includes(unit)),
+      revision,
+    ),
+  suite: byTitle(
+    'calls',
+    ['startCluster', 'dev', 'dynalite', 'Dynoxide'].map((subject) => [
+      subject,
+      (of) => withSpread(median(of('ms', subject)), of('ms', subject)),
     ]),
   ),
 };
@@ -95,10 +96,10 @@ function originOf({ commit, machine, versions }: Published): string {
   return `Measured${commit ? ` at ${commit}` : ''} on ${machine} with ${programs}.`;
 }
 
-/** A table with one row for each title except `omitted`, and with those columns that have a figure. */
-function byTitle(label: string, all: readonly Column[], omitted?: string) {
+/** A table with one row for each title, and with those columns that have a figure. */
+function byTitle(label: string, all: readonly Column[]) {
   return (published: Published): string => {
-    const titles = titlesOf(published).filter((title) => title !== omitted);
+    const titles = titlesOf(published);
     const cellOf = (title: string, [, cell]: Column) =>
       cell((unit, subject) => roundsOf(published, title, unit, subject));
     const columns = all.filter((column) => titles.some((title) => cellOf(title, column)));

@@ -1,7 +1,7 @@
 /** The table and the chart that the results of `scale-out` become. */
 
 import { ratioWithSpread, withSpread } from '../harness/comparison.ts';
-import { median } from '../harness/ratios.ts';
+import { meanRatio, median } from '../harness/ratios.ts';
 import { figure, table } from '../harness/tables.ts';
 import { type Action, WORKS } from '../harness/work.ts';
 import { type Published, RATE, roundsOf, titlesOf } from './report.ts';
@@ -41,8 +41,8 @@ function ratesOf(
 export function growthOf(published: Published | undefined, action: Action) {
   const sizes = sizesIn(published);
   const [fewest = 0, most = 0] = [sizes[0], sizes.at(-1)];
-  const rateOf = (nodes: number) => median(ratesOf(published, action, nodes, ROUTED));
-  return { fewest, most, times: rateOf(most) / rateOf(fewest) };
+  const routed = (nodes: number) => ratesOf(published, action, nodes, ROUTED);
+  return { fewest, most, times: meanRatio(routed(most), routed(fewest)) };
 }
 
 export function scaleOutTableOf(published: Published): string {
@@ -55,7 +55,7 @@ export function scaleOutTableOf(published: Published): string {
       return [
         isFirst ? WORKS[action].name : '',
         String(nodes),
-        ...[ROUTED, STOCK, 'etcd'].map((name) => withSpread(median(of(name)), of(name))),
+        ...[ROUTED, STOCK].map((name) => withSpread(median(of(name)), of(name))),
         isFirst ? '' : ratioWithSpread(of(ROUTED), ratesOf(published, action, fewest, ROUTED)),
         ratioWithSpread(of(ROUTED), of(STOCK)),
         [ROUTED, STOCK].map((name) => figure(median(of(name, 'µs')))).join('; '),
@@ -63,7 +63,7 @@ export function scaleOutTableOf(published: Published): string {
     }),
   );
   const ratios = [`routed ÷ ${fewest} nodes`, `routed ÷ ${STOCK}`];
-  return table(['', 'nodes'], [ROUTED, STOCK, 'etcd', ...ratios, `µs, routed; ${STOCK}`], rows);
+  return table(['', 'nodes'], [ROUTED, STOCK, ...ratios, `µs, routed; ${STOCK}`], rows);
 }
 
 /** One panel for each kind of request. Both axes begin at zero, so that linear growth is a straight line through the origin. */

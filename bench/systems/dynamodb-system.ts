@@ -1,19 +1,17 @@
 import type { ChildProcess } from 'node:child_process';
 import type { Settings } from '../harness/settings.ts';
-import { type Action, isYcsb } from '../harness/work.ts';
+import type { Load } from '../harness/work.ts';
 import { Client } from '../load/client.ts';
-import { Driver, type Route } from '../load/driver.ts';
-import type { Figures } from '../load/figures.ts';
+import { Driver, type Route, type Session } from '../load/driver.ts';
 import { headWithGaps } from '../load/sdk-request.ts';
-import { loadByWrk } from '../load/wrk.ts';
 import { definitionOf } from './definitions.ts';
 import { Servers, type System, until } from './system.ts';
 
 const FILL_CONNECTIONS = 64;
 
 export interface DynamoDbOptions {
-  /** If it is set, the driver makes all loads. Unless it is `none`, that routes by key, and sends consistent reads there. */
-  readonly route?: 'none' | 'leader' | 'replicas' | undefined;
+  /** If it is set, the driver routes by key, and sends consistent reads there. */
+  readonly route?: 'leader' | 'replicas' | undefined;
 }
 
 /** One table of a cluster as a system under load. Without routing, each node gets equally many connections. */
@@ -68,11 +66,8 @@ export class DynamoDbSystem extends Servers implements System {
     });
   }
 
-  /** wrk has no open loop, does not know YCSB, cannot route, and needs a list of the shards for transactions. */
-  load(action: Action, connections: number, seconds: number, rate?: number): Promise<Figures> {
-    if (rate || isYcsb(action) || this.#routing || this.#settings.isTransacting)
-      return this.#driver.load(this.#route, action, connections, seconds, rate);
-    return loadByWrk(this.#settings, this.ports, action, connections, seconds);
+  connect(load: Load): Promise<Session> {
+    return this.#driver.connect(this, this.#route, load);
   }
 
   get #route(): Route {

@@ -2,9 +2,9 @@ import type { ChildProcess } from 'node:child_process';
 import { join } from 'node:path';
 import { launch } from '../harness/processes.ts';
 import type { Settings } from '../harness/settings.ts';
-import { type Action, type Load, WORKS } from '../harness/work.ts';
-import { Driver, type Route } from '../load/driver.ts';
-import { type Figures, rate } from '../load/figures.ts';
+import { playRound, sampleOf } from '../harness/turns.ts';
+import { type Load, WORKS } from '../harness/work.ts';
+import { connectEach, Driver, type Route, type Session } from '../load/driver.ts';
 import { Servers, type System, until } from './system.ts';
 
 const NODES = [1, 2, 3];
@@ -12,6 +12,8 @@ const PEER = 100;
 const QUOTA_BYTES = 8_000_000_000;
 /** Clients share gRPC connections, and the best number depends on the machine. The first of these is the usual one. */
 const CONNECTIONS = [12, 3, 24] as const;
+/** How long each setting is tried. */
+const TUNING_SECONDS = 0.8;
 
 /** Starts three processes with the defaults of etcd, except for the quota. They use the ports firstPort + 1 to + 3 and + 101 to + 103. */
 export async function startEtcd(settings: Settings, firstPort: number): Promise<System> {
@@ -59,34 +61,28 @@ class Etcd extends Servers implements System {
     return this.#driver.fill(this.#route);
   }
 
-  /** Chooses between all members and the leader, and then the number of connections. In an open loop, the lowest p50 wins. */
-  async tune(
-    { action, connections: clients, rate: offered }: Load,
-    seconds: number,
-  ): Promise<string> {
-    const [usual = 1, ...others] = new Set(CONNECTIONS.map((count) => Math.min(count, clients)));
-    let best = { ports: this.#ports, connections: usual, score: -Infinity };
-    const attempt = async (ports: readonly number[], connections: number) => {
-      const figures = await this.#driver.load(
-        routeOf(ports, connections),
-        action,
-        clients,
-        seconds,
-        offered,
-      );
-      const score = offered ? -figures.p50 : rate(figures);
-      if (score > best.score) best = { ports, connections, score };
-    };
-    await attempt(this.#ports, usual);
-    await attempt([await findLeader(this.#ports)], usual);
-    for (const connections of others) await attempt(best.ports, connections);
-    this.#route = routeOf(best.ports, best.connections);
+  /** Chooses between all members and the leader, and the number of connections. In an open loop, the lowest p50 wins. */
+  async tune(load: Load, turnMs: number): Promise<string> {
+    const { action, connections: clients, rate } = load;
+    const counts = new Set(CONNECTIONS.map((count) => Math.min(count, clients)));
+    const choices = [this.#ports, [await findLeader(this.#ports)]].flatMap((ports) =>
+      [...counts].map((count) => ({ ports, count, route: routeOf(ports, count) })),
+    );
+    await using players = await connectEach(choices, ({ route }) =>
+      this.#driver.connect(this, route, load),
+    );
+    const merits = (await playRound(players, { seconds: TUNING_SECONDS, turnMs }))
+      .map(sampleOf)
+      .map((sample) => (rate ? -Number(sample['p50 ms']) : Number(sample['a second'])));
+    const best = choices[merits.indexOf(Math.max(...merits))];
+    if (!best) throw new Error('no setting of etcd could be measured');
+    this.#route = best.route;
     const where = best.ports.length > 1 ? 'all members' : 'the leader';
-    return `${WORKS[action].name} of ${clients} clients go over ${best.connections} connections to ${where}`;
+    return `${WORKS[action].name} of ${clients} clients go over ${best.count} connections to ${where}`;
   }
 
-  load(action: Action, clients: number, seconds: number, offered?: number): Promise<Figures> {
-    return this.#driver.load(this.#route, action, clients, seconds, offered);
+  connect(load: Load): Promise<Session> {
+    return this.#driver.connect(this, this.#route, load);
   }
 }
 

@@ -3,9 +3,8 @@ import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { launch } from '../harness/processes.ts';
 import type { Settings } from '../harness/settings.ts';
-import type { Action } from '../harness/work.ts';
-import { Driver, type Route } from '../load/driver.ts';
-import type { Figures } from '../load/figures.ts';
+import type { Load } from '../harness/work.ts';
+import { Driver, type Route, type Session } from '../load/driver.ts';
 import { Servers, type System } from './system.ts';
 
 const NODES = [1, 2, 3];
@@ -56,7 +55,7 @@ class MongoDb extends Servers implements System {
     return this.#driver.fill(this.#route);
   }
 
-  load(action: Action, clients: number, seconds: number, rate?: number): Promise<Figures> {
-    return this.#driver.load(this.#route, action, clients, seconds, rate);
+  connect(load: Load): Promise<Session> {
+    return this.#driver.connect(this, this.#route, load);
   }
 }

@@ -1,7 +1,7 @@
 import type { ChildProcess } from 'node:child_process';
 import { stop } from '../harness/processes.ts';
-import type { Action, Load } from '../harness/work.ts';
-import type { Figures } from '../load/figures.ts';
+import type { Load } from '../harness/work.ts';
+import type { Session } from '../load/driver.ts';
 
 /** A running system under test. */
 export interface System {
@@ -10,10 +10,9 @@ export interface System {
   readonly pids: readonly number[];
   /** Writes every key once. */
   fill(): Promise<void>;
-  /** Tries several settings for the given time each, and keeps the best one for the loads that follow. Returns a text that names it. */
-  tune?(load: Load, seconds: number): Promise<string>;
-  /** With a `rate`, that many requests a second are offered in an open loop. */
-  load(action: Action, connections: number, seconds: number, rate?: number): Promise<Figures>;
+  /** Tries several settings in turns, and keeps the best one for the loads that follow. Returns a text that names it. */
+  tune?(load: Load, turnMs: number): Promise<string>;
+  connect(load: Load): Promise<Session>;
   /** Kills its processes. */
   stop(): Promise<void>;
 }

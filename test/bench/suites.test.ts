@@ -3,7 +3,7 @@ import { dirname, join } from 'node:path';
 import { expect, test } from 'vitest';
 import { tableOfSuite } from '../../bench/harness/command.ts';
 import { parseOptions } from '../../bench/harness/options.ts';
-import { PARTS } from '../../bench/report/command.ts';
+import { isCurrent, PARTS } from '../../bench/report/command.ts';
 import { filesOf, readReport } from '../../bench/report/publish.ts';
 import { SOAK } from '../../bench/soak/suite.ts';
 import { BENCH } from '../../bench/suite.ts';
@@ -45,6 +45,23 @@ test('every scenario has a tiny size, and takes the arguments of that size and o
         expect(() => parseOptions(defaults, args.split(' ')), prefix + args).not.toThrow();
     }
   }
+});
+
+test('a report measures a part again if its command, Node.js or the source has changed', () => {
+  const stored = {
+    command: 'npm run bench -- steady --rounds 3',
+    commit: 'present',
+    machine: '',
+    versions: { 'Node.js': process.versions.node },
+    rows: [],
+  };
+  const isKept = (changes: object) =>
+    isCurrent('bench steady --rounds 3', { ...stored, ...changes }, (one) => one === 'present');
+  expect(isKept({})).toBe(true);
+  expect(isKept({ command: 'npm run bench -- steady' })).toBe(false);
+  expect(isKept({ versions: { 'Node.js': '20.20.2' } })).toBe(false);
+  expect(isKept({ commit: 'earlier' })).toBe(false);
+  expect(isCurrent('bench steady', undefined)).toBe(false);
 });
 
 test('benchmarks and soak runs import only the shared harness, which imports neither', () => {

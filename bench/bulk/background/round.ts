@@ -6,7 +6,6 @@ import type { Sample } from '../../harness/comparison.ts';
 import { enter, processorGroup } from '../../harness/control-group.ts';
 import { familySeconds, mainSeconds, processorSeconds, quiet, sleep } from '../../harness/proc.ts';
 import { giveUp, launch, stop } from '../../harness/processes.ts';
-import { warmUp } from '../../harness/rounds.ts';
 import type { Build } from '../../harness/run.ts';
 import { figure } from '../../harness/tables.ts';
 import { Cluster, poll, untilBalanced } from '../../systems/cluster.ts';
@@ -125,7 +124,7 @@ async function startWithOrders(build: Build, directory: string, setup: Setup): P
   await untilBalanced(cluster);
   await new Operator(cluster, setup.orders.count).importTable(TABLE);
   const clients = new Clients(cluster, TABLE, setup.orders, { clients: WARM_UP_CLIENTS });
-  await warmUp(cluster, setup.seconds.warmUp, () => sleep(1000));
+  await sleep(1000 * setup.seconds.warmUp);
   await clients.stop();
   await quiet(cluster.pids);
   return cluster;

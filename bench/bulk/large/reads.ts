@@ -47,7 +47,8 @@ export async function measureReads({
     const { 'p50 ms': p50 = Number.NaN } = await latenciesBeside(rate, () => read(0));
     return { rate: await rate, p50 };
   };
-  const readWarm = () => closedLoop(CLIENTS, SECONDS, () => readAny(WARM_ORDERS));
+  const readWarm = () =>
+    closedLoop(CLIENTS, 1000 * SECONDS, () => readAny(WARM_ORDERS)).then((turn) => turn.count);
   const file = join(cluster.running[0]?.directory ?? '', 'engine', 'data.mdb');
   const pages = (cluster.running.length * statSync(file).size) / PAGE_BYTES;
   const count = Math.min(Math.ceil(CACHED_SHARE * pages), orders.count);
