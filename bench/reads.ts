@@ -3,7 +3,7 @@ import { evict } from './harness/device.ts';
 import { counts, namesOf, someOf } from './harness/options.ts';
 import { processorSeconds, quiet } from './harness/proc.ts';
 import { refuse } from './harness/processes.ts';
-import { BUILDS, PUBLISH, SERVERS, TURNS } from './harness/run.ts';
+import { BUILDS, PUBLISH, SERVERS, STARTS, TURNS } from './harness/run.ts';
 import type { RunOf, Scenario } from './harness/scenario.ts';
 import type { Player } from './harness/turns.ts';
 import { connectionsText } from './harness/work.ts';
@@ -38,6 +38,7 @@ const DEFAULTS = {
   consistent: false,
   ...TURNS,
   ...BUILDS,
+  ...STARTS,
   ...PUBLISH,
   ...SERVERS,
 };

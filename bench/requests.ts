@@ -3,9 +3,9 @@ import { ETCD, GO, MONGOD } from './harness/needs.ts';
 import { counts, namesOf, type Options, someOf } from './harness/options.ts';
 import { refuse } from './harness/processes.ts';
 import { meanRatio } from './harness/ratios.ts';
-import { BUILDS, PUBLISH, type Run, SERVERS, TURNS } from './harness/run.ts';
+import { BUILDS, PUBLISH, type Run, SERVERS, STARTS, TURNS } from './harness/run.ts';
 import type { RunOf, Scenario } from './harness/scenario.ts';
-import { OPEN_LOOP } from './harness/turns.ts';
+import { OPEN_LOOP, RIVAL_TURN_MS, TURN_MS } from './harness/turns.ts';
 import { type Action, isYcsb, type Load, roundUp, titleOf, WORKS, YCSB } from './harness/work.ts';
 import { connectEach } from './load/driver.ts';
 import { RATE } from './report/report.ts';
@@ -26,6 +26,7 @@ const DEFAULTS = {
   size: 256,
   ...TURNS,
   ...BUILDS,
+  ...STARTS,
   ...PUBLISH,
   ...SERVERS,
 };
@@ -76,10 +77,11 @@ async function play(run: RunOf<typeof DEFAULTS>): Promise<void> {
     systems.push(await (rival === 'etcd' ? startEtcd : startMongoDb)(settings, run.firstPort()));
   await fillAll(systems);
   await printIdleCosts(systems);
+  const turnMs = rivals.length > 0 ? RIVAL_TURN_MS : TURN_MS;
   for (const action of actions) {
     const loads = connections.map((count) => ({ action, connections: roundUp(count) }));
     await warmUp(run, builds, loads);
-    for (const load of loads) await compare(run, systems, { ...load, rate: rate || undefined });
+    for (const load of loads) await compare(run, systems, { ...load, rate: rate || undefined }, turnMs);
   }
 }
 
@@ -90,10 +92,10 @@ async function warmUp(run: Run, builds: readonly System[], loads: readonly Load[
   await run.warmUp(players);
 }
 
-async function compare(run: Run, systems: readonly System[], load: Load): Promise<void> {
+async function compare(run: Run, systems: readonly System[], load: Load, turnMs: number): Promise<void> {
   await tuneAll(systems, load);
   await using players = await connectEach(systems, (one) => one.connect(load));
-  const samples = await run.inTurns(titleOf(load), players, load.rate ? OPEN_LOOP : {});
+  const samples = await run.inTurns(titleOf(load), players, load.rate ? OPEN_LOOP : { turnMs });
   for (const [rival, action, connections, must, aim] of load.rate ? [] : TARGETS) {
     const theirs = samples[systems.findIndex(({ name }) => name === rival)];
     if (!theirs || action !== load.action || connections !== load.connections) continue;

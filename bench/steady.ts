@@ -3,7 +3,7 @@ import { ETCD, GO } from './harness/needs.ts';
 import { counts, namesOf, someOf } from './harness/options.ts';
 import { BUILDS, PUBLISH, SERVERS, TURNS } from './harness/run.ts';
 import type { RunOf, Scenario } from './harness/scenario.ts';
-import { OPEN_LOOP } from './harness/turns.ts';
+import { OPEN_LOOP, RIVAL_TURN_MS, TURN_MS } from './harness/turns.ts';
 import { connectionsText, type Load, roundUp } from './harness/work.ts';
 import { connectEach } from './load/driver.ts';
 import { DynamoDbSystem } from './systems/dynamodb-system.ts';
@@ -86,9 +86,10 @@ async function play(run: RunOf<typeof DEFAULTS>): Promise<void> {
   for (const load of loads) {
     const pace = load.rate ? `${load.rate} a second` : connectionsText(load.connections);
     for (const row of rows) {
+      const turnMs = hasEtcd && row === 'put' ? RIVAL_TURN_MS : TURN_MS;
       await tuneAll(subjects[row], load);
       await using players = await connectEach(subjects[row], (one) => one.connect(load));
-      await run.inTurns(`${TITLES[row]}, ${pace}`, players, load.rate ? OPEN_LOOP : {});
+      await run.inTurns(`${TITLES[row]}, ${pace}`, players, load.rate ? OPEN_LOOP : { turnMs });
     }
   }
 }

@@ -2,7 +2,7 @@ import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { counts, namesOf, someOf } from './harness/options.ts';
 import { refuse } from './harness/processes.ts';
-import { BUILDS, PUBLISH, SERVERS, TURNS } from './harness/run.ts';
+import { BUILDS, PUBLISH, SERVERS, STARTS, TURNS } from './harness/run.ts';
 import type { RunOf, Scenario } from './harness/scenario.ts';
 import { LONG_TURN_MS, type Player } from './harness/turns.ts';
 import { connectionsText } from './harness/work.ts';
@@ -63,6 +63,7 @@ const DEFAULTS = {
   connections: counts(66),
   ...TURNS,
   ...BUILDS,
+  ...STARTS,
   ...PUBLISH,
   ...SERVERS,
 };

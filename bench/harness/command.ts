@@ -16,7 +16,7 @@ export async function main(suite: Suite, more = ''): Promise<never> {
   if (args.includes('--help')) return help(helpOfOne(command, scenario));
   const run = new Run(command, args, optionsOf(scenario.defaults, args, command));
   run.need(...(scenario.needs ?? []));
-  await scenario.play(run);
+  await run.play(() => scenario.play(run));
   return run.finish();
 }
 

@@ -29,6 +29,15 @@ export function comparisonsOf(
   }));
 }
 
+/** Puts the rounds of an earlier measurement of the same row before those of this one. */
+export function withEarlierRounds(row: Comparison, earlier: Comparison | undefined): Comparison {
+  const subjects = row.subjects.map(({ name, rounds }) => ({
+    name,
+    rounds: [...(earlier?.subjects.find((one) => one.name === name)?.rounds ?? []), ...rounds],
+  }));
+  return { ...row, subjects };
+}
+
 /** The value, followed by the lowest and the highest of the rounds. */
 export function withSpread(
   value: number,

@@ -3,9 +3,10 @@ import { cpus, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { publish } from '../report/publish.ts';
 import { type Origin, RATE, RELATIVE } from '../report/report.ts';
-import { type Comparison, comparisonsOf, figuresIn, type Sample, tableOf } from './comparison.ts';
+import { type Comparison, comparisonsOf, figuresIn, type Sample, tableOf, withEarlierRounds } from './comparison.ts';
 import { EXIT } from './exit-codes.ts';
 import { checkNeeds, type Need } from './needs.ts';
+import { quiet } from './proc.ts';
 import { refuse, stopAll } from './processes.ts';
 import { Profiler } from './profile.ts';
 import { ratiosInRounds } from './ratios.ts';
@@ -34,8 +35,10 @@ export const TIMING = { seconds: 2, rounds: 5, 'warm-up': 30 };
 /** With the default of `--turn-ms`, the scenario and the latency of its requests decide. */
 export const TURNS = { ...TIMING, seconds: 4, 'turn-ms': 0 };
 export const BUILDS = { compare: '', profile: false };
+/** How often the whole scenario is played with new processes. V8 compiles no two of them quite alike. */
+export const STARTS = { starts: 1 };
 export const PUBLISH = { publish: '' };
-const COMMON = { ...SERVERS, ...TURNS, ...BUILDS, ...PUBLISH };
+const COMMON = { ...SERVERS, ...TURNS, ...BUILDS, ...STARTS, ...PUBLISH };
 
 /** The number of ports that each system gets. */
 const PORTS = 200;
@@ -57,7 +60,7 @@ export class Run<Values extends object = object> extends Judges {
   readonly profiler: Profiler | undefined;
   readonly #origin: Origin;
   readonly #common: typeof COMMON;
-  readonly #rows: Comparison[] = [];
+  #rows: Comparison[] = [];
   readonly #versions = { 'Node.js': process.versions.node };
   #directory: string | undefined;
   #other: Revision | undefined;
@@ -75,6 +78,17 @@ export class Run<Values extends object = object> extends Judges {
     this.#origin = originOf([command, ...args].join(' '));
     const { commit, machine } = this.#origin;
     console.log(`${command} at ${commit}: ${machine}, Node.js ${process.versions.node}`);
+  }
+
+  /** Plays a scenario `--starts` times. The rows of each start get the rounds of the earlier ones. */
+  async play(scenario: () => Promise<void>): Promise<void> {
+    await scenario();
+    for (let start = 1; start < this.#common.starts; start++) {
+      await stopAll();
+      const earlier = this.#rows.splice(0);
+      await scenario();
+      this.#rows = this.#rows.map((row, i) => withEarlierRounds(row, earlier[i]));
+    }
   }
 
   /** Ends the run unless the machine has these. */
@@ -134,20 +148,21 @@ export class Run<Values extends object = object> extends Judges {
   }
 
   /** Loads all players for `--warm-up` seconds. */
-  warmUp(players: readonly Player[]): Promise<void> {
-    return warmUp(players, this.#common['warm-up']);
+  async warmUp(players: readonly Player[]): Promise<void> {
+    await warmUp(players, this.#common['warm-up']);
+    await Promise.all(players.map(({ pids }) => quiet(pids)));
   }
 
   /** Measures players in turns, and records them as the columns of one row. Returns the rounds of each. */
   async inTurns(title: string, players: readonly Player[], turns?: Turns): Promise<Sample[][]> {
-    const samples = await this.#play(title, players, turns);
+    const samples = await this.#measure(title, players, turns);
     this.record(title, players, samples);
     return samples;
   }
 
   /** The same for the features of one build. Each player gets a row with its name as the title, and with its ratios to the first one. */
   async againstFirst(players: readonly Player[], turns?: Turns): Promise<Sample[][]> {
-    const samples = await this.#play(players[0]?.name ?? '', players, turns);
+    const samples = await this.#measure(players[0]?.name ?? '', players, turns);
     for (const [i, { name }] of players.entries()) {
       const rounds = samples[i] ?? [];
       const ratios = ratiosInRounds(figuresIn(RATE, rounds), figuresIn(RATE, samples[0]));
@@ -157,7 +172,7 @@ export class Run<Values extends object = object> extends Judges {
     return samples;
   }
 
-  async #play(title: string, players: readonly Player[], turns: Turns = {}): Promise<Sample[][]> {
+  async #measure(title: string, players: readonly Player[], turns: Turns = {}): Promise<Sample[][]> {
     const [first] = players;
     if (!first) return [];
     const pace = await this.#paceOf(players, turns);

@@ -8,12 +8,14 @@ import { median, percentile } from './ratios.ts';
 import type { Subject } from './rounds.ts';
 
 export const TURN_MS = 100;
+/** For different systems. Beginning and ending a load costs each of them another share of a short turn. */
+export const RIVAL_TURN_MS = 500;
 /** For loads that differ in the work that they put off. Changes wait for up to 100 ms before they go to an index. */
 export const LONG_TURN_MS = 1_000;
 /** At an even rate, a cluster behaves otherwise after a pause: its groups sleep, and it gathers changes for indexes only after half a second. */
 export const OPEN_LOOP = { turnMs: LONG_TURN_MS, leadMs: 700 };
 /** A turn begins with a burst, and ends with ever fewer requests in flight. This many requests of each client make up for that. */
-const REQUESTS_IN_TURN_MIN = 10;
+const REQUESTS_IN_TURN_MIN = 5;
 /** After a turn, its servers must be at rest for this part of its length. */
 const REST_SHARE = 0.1;
 const WARM_UP_TURN_MS = 500;

@@ -9,16 +9,16 @@ import type { Published } from './report.ts';
 
 /** The run that measures each part of docs/benchmarks.json. The last five make the table of features. */
 export const PARTS = {
-  requests: 'bench requests --vs etcd --seconds 2 --rounds 3 --warm-up 40',
+  requests: 'bench requests --vs etcd --seconds 2 --rounds 3 --warm-up 60',
   steady: 'bench steady --rows put --rates 200 --seconds 3 --rounds 3 --warm-up 40',
-  ycsb: 'bench requests --ycsb --keys 20000 --seconds 1 --rounds 3 --warm-up 8',
+  ycsb: 'bench requests --ycsb --actions ycsb-a,ycsb-b,ycsb-e --keys 20000 --seconds 1 --rounds 3 --warm-up 25',
   suite: 'bench suite --rows items,mixed --rounds 3',
   'scale-out': 'bench scale-out --no-etcd --seconds 2 --rounds 3 --warm-up 50',
   'sick-node':
-    'soak sick-node --rows killed,frozen,delay --via direct,client,haproxy,etcd --times 1',
-  large: 'bench bulk-large --items 1000000',
+    'soak sick-node --rows killed,frozen,delay --via client,haproxy,etcd --times 1',
+  large: 'bench bulk-large --items 500000',
   writes:
-    'bench writes --rows put,recovery,stream,indexes,all --keys 10000 --seconds 2 --rounds 3 --warm-up 40',
+    'bench writes --rows put,recovery,stream,indexes,all --keys 10000 --seconds 2 --rounds 3 --warm-up 60',
   indexes: 'bench indexes --rows count --seconds 2 --rounds 3',
   transactions:
     'bench transactions --items 2,25 --connections 64 --keys 30000 --seconds 1 --rounds 3',

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { ratioWithSpread } from '../../bench/harness/comparison.ts';
+import { ratioWithSpread, withEarlierRounds } from '../../bench/harness/comparison.ts';
 import { meanRatio } from '../../bench/harness/ratios.ts';
 import {
   fittedTurnMs,
@@ -138,7 +138,7 @@ describe('a round', () => {
 
 test.each([
   ['keep their length for fast requests', 2, 100],
-  ['have ten of the slowest requests', 40, 400],
+  ['have five of the slowest requests', 40, 200],
   ['are no longer than the time of a player in a round', 5_000, 10_000],
 ])('turns %s', (_, latencyMs, turnMs) => {
   expect(fittedTurnMs(PACE, [scoreOf([1]), scoreOf([latencyMs])])).toBe(turnMs);
@@ -160,6 +160,18 @@ describe('a ratio', () => {
   test('is averaged geometrically, so that neither subject is favoured', () => {
     expect(meanRatio([2, 1], [1, 2])).toBeCloseTo(1, 9);
     expect(ratioWithSpread([8, 1], [1, 2], 3)).toBe('2.000 (0.500–8.000)');
+  });
+
+  test('has the rounds of all starts, in the same order for each subject', () => {
+    const rowOf = (a: number[], b: number[]) => ({
+      title: 'put',
+      unit: 'µs',
+      subjects: [
+        { name: 'a', rounds: a },
+        { name: 'b', rounds: b },
+      ],
+    });
+    expect(withEarlierRounds(rowOf([3], [6]), rowOf([1, 2], [4, 5]))).toEqual(rowOf([1, 2, 3], [4, 5, 6]));
   });
 
   test('is left out if a subject lacks rounds', () => {
