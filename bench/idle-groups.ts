@@ -39,7 +39,10 @@ async function play(run: RunOf<typeof DEFAULTS>): Promise<void> {
   };
   note('formation', { seconds: secondsSince(formation) });
   await measureIdling('idle');
-  note('idle', { 'MiB of a node with three groups': bare, 'KiB a replica': (1024 * (memoryOf(cluster) - bare)) / groups });
+  note('idle', {
+    'MiB of a node with three groups': bare,
+    'KiB a replica': (1024 * (memoryOf(cluster) - bare)) / groups,
+  });
 
   const [victim, witness] = cluster.nodes as [ClusterNode, ClusterNode];
   const commits = new Map(

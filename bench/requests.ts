@@ -81,7 +81,8 @@ async function play(run: RunOf<typeof DEFAULTS>): Promise<void> {
   for (const action of actions) {
     const loads = connections.map((count) => ({ action, connections: roundUp(count) }));
     await warmUp(run, builds, loads);
-    for (const load of loads) await compare(run, systems, { ...load, rate: rate || undefined }, turnMs);
+    for (const load of loads)
+      await compare(run, systems, { ...load, rate: rate || undefined }, turnMs);
   }
 }
 
@@ -92,7 +93,12 @@ async function warmUp(run: Run, builds: readonly System[], loads: readonly Load[
   await run.warmUp(players);
 }
 
-async function compare(run: Run, systems: readonly System[], load: Load, turnMs: number): Promise<void> {
+async function compare(
+  run: Run,
+  systems: readonly System[],
+  load: Load,
+  turnMs: number,
+): Promise<void> {
   await tuneAll(systems, load);
   await using players = await connectEach(systems, (one) => one.connect(load));
   const samples = await run.inTurns(titleOf(load), players, load.rate ? OPEN_LOOP : { turnMs });

@@ -3,7 +3,14 @@ import { cpus, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { publish } from '../report/publish.ts';
 import { type Origin, RATE, RELATIVE } from '../report/report.ts';
-import { type Comparison, comparisonsOf, figuresIn, type Sample, tableOf, withEarlierRounds } from './comparison.ts';
+import {
+  type Comparison,
+  comparisonsOf,
+  figuresIn,
+  type Sample,
+  tableOf,
+  withEarlierRounds,
+} from './comparison.ts';
 import { EXIT } from './exit-codes.ts';
 import { checkNeeds, type Need } from './needs.ts';
 import { quiet } from './proc.ts';
@@ -172,7 +179,11 @@ export class Run<Values extends object = object> extends Judges {
     return samples;
   }
 
-  async #measure(title: string, players: readonly Player[], turns: Turns = {}): Promise<Sample[][]> {
+  async #measure(
+    title: string,
+    players: readonly Player[],
+    turns: Turns = {},
+  ): Promise<Sample[][]> {
     const [first] = players;
     if (!first) return [];
     const pace = await this.#paceOf(players, turns);

@@ -14,8 +14,7 @@ export const PARTS = {
   ycsb: 'bench requests --ycsb --actions ycsb-a,ycsb-b,ycsb-e --keys 20000 --seconds 1 --rounds 3 --warm-up 25',
   suite: 'bench suite --rows items,mixed --rounds 3',
   'scale-out': 'bench scale-out --no-etcd --seconds 2 --rounds 3 --warm-up 50',
-  'sick-node':
-    'soak sick-node --rows killed,frozen,delay --via client,haproxy,etcd --times 1',
+  'sick-node': 'soak sick-node --rows killed,frozen,delay --via client,haproxy,etcd --times 1',
   large: 'bench bulk-large --items 500000',
   writes:
     'bench writes --rows put,recovery,stream,indexes,all --keys 10000 --seconds 2 --rounds 3 --warm-up 60',

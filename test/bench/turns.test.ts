@@ -171,7 +171,9 @@ describe('a ratio', () => {
         { name: 'b', rounds: b },
       ],
     });
-    expect(withEarlierRounds(rowOf([3], [6]), rowOf([1, 2], [4, 5]))).toEqual(rowOf([1, 2, 3], [4, 5, 6]));
+    expect(withEarlierRounds(rowOf([3], [6]), rowOf([1, 2], [4, 5]))).toEqual(
+      rowOf([1, 2, 3], [4, 5, 6]),
+    );
   });
 
   test('is left out if a subject lacks rounds', () => {
