@@ -104,6 +104,8 @@ export class Machine {
   readonly exits: Exit[] = [];
   /** The duration of one call of the disk from now on, in milliseconds. */
   diskLatencyMs: readonly [min: number, max: number];
+  /** The disk serves this many requests a second. Each call is one, and so is each value that the engine stores. */
+  diskRequestsPerSecond = Number.POSITIVE_INFINITY;
   /** The port at which other nodes reach the next process. */
   peerPort = PEER_PORT;
   /** The host name of the next process. */
@@ -466,21 +468,23 @@ export class Machine {
 
   #newEngine(): MemoryEngine {
     return new MemoryEngine({
-      schedule: (_, complete) => {
+      schedule: (_, complete, puts) => {
         if (this.holdEngine) this.holdEngine(complete);
-        else this.#afterDisk('engine', complete);
+        else this.#afterDisk('engine', complete, puts);
       },
     });
   }
 
-  #afterDisk(of: 'disk' | 'engine', complete: () => void): void {
+  #afterDisk(of: 'disk' | 'engine', complete: (syncMs?: number) => void, puts = 0): void {
     const { time } = this.#options;
     const [min, max] = this.diskLatencyMs;
     this.#diskFreeAt = Math.max(this.#diskFreeAt, time.now) + this.#diskRandom.between(min, max);
+    const limitedMs = (1000 * (1 + puts)) / this.diskRequestsPerSecond;
+    this.#diskFreeAt += limitedMs;
     const takesMs = this.#diskFreeAt - time.now;
     this.onStep?.(of, takesMs);
     this.#process?.schedule('io', takesMs, () => {
-      complete();
+      complete(limitedMs);
       this.onStep?.(of, 'done');
     });
   }

@@ -75,6 +75,7 @@ const TABLES = [
       'clock',
       'disk',
       'logWrites',
+      'isDiskBound',
       'engine',
       'scrub',
       'files',

@@ -40,6 +40,8 @@ const AT_DEFAULT = {
   unapplied: 64 * MIB,
   /** The memtables of all replicas. */
   memtables: 48 * MIB,
+  /** What they may take in addition while flushes fall behind on a slow disk. It falls to 0 at the lowest limit. */
+  memtablesExtra: 144 * MIB,
   /** The threads that read from the disk while the data is not in memory. */
   readerThreads: 128 * MIB,
   /** The changes that wait for global indexes in all groups. */
@@ -66,5 +68,8 @@ export function budgetsOf(limitBytes = DEFAULT_MEMORY_LIMIT): Budgets {
   ]);
   const budgets = Object.fromEntries(scaled) as Budgets;
   // Memtables do not grow: a restart replays them, and on a full disk the fixed reserve of every follower must hold what they held.
-  return { ...budgets, memtables: Math.min(budgets.memtables, AT_DEFAULT.memtables) };
+  const memtables = Math.min(budgets.memtables, AT_DEFAULT.memtables);
+  const spare = (limitBytes - MEMORY_LIMIT_MIN) / (DEFAULT_MEMORY_LIMIT - MEMORY_LIMIT_MIN);
+  const memtablesExtra = Math.round(AT_DEFAULT.memtablesExtra * Math.min(1, Math.max(0, spare)));
+  return { ...budgets, memtables, memtablesExtra };
 }

@@ -80,6 +80,8 @@ export interface Vitals extends HostVitals, BackupVitals {
   /** The time of the report, in milliseconds since 1970. */
   readonly time: number;
   readonly logWrites: Pick<WriteTimes, 'meanMs' | 'pendingMs'>;
+  /** Set while flushes fall behind because the disk is slow. 0.8.0 never reports it. */
+  readonly isDiskBound?: true;
   readonly slowRequests: readonly SlowRequest[];
   readonly hotKeys: readonly KeyRate[];
   /** The jobs that have done any work. */
@@ -145,6 +147,7 @@ export class Monitor {
   /** The bytes that may be in flight to each region, and the searches that may run. Both are set when the node is assembled. */
   sendWindows: ReadonlyMap<string, { readonly size: number }> = new Map();
   searchLimit: () => number = () => 0;
+  isDiskBound: () => boolean = () => false;
   vectorCache: () => VectorCacheReport | undefined = () => undefined;
   /** Set by the server when it has started. */
   profile: (() => Promise<NodeProfile>) | undefined;
@@ -190,6 +193,7 @@ export class Monitor {
       ...this.host(),
       time: this.#clock.wall(),
       logWrites: { meanMs, pendingMs },
+      ...(this.isDiskBound() && { isDiskBound: true }),
       slowRequests: this.requests.slowest(),
       expiry: this.expiry.notable(),
       ...this.backups.report(),

@@ -120,9 +120,11 @@ export class LogTrimming {
 
   /** Flushes everything that is applied without pauses, since the node waits for it when it stops. */
   async flushAll(): Promise<void> {
+    const { state, isStateBusy } = this.#options;
+    // A slow disk could take a minute for memtables of this size, and the next start replays them in seconds.
+    if (state.usesExtraMemory) return;
     this.#isStopping = true;
     await this.#flushing;
-    const { state, isStateBusy } = this.#options;
     // If a snapshot is being installed, it makes its own state durable, and the next start replays the log after the state that it
     // finds.
     if (!isStateBusy() && state.appliedIndex > state.durableIndex) await this.#flush();

@@ -34,6 +34,7 @@ export interface NodeLimits {
   readonly flushPartBytes?: number;
   /** See `ReplicaStatesOptions`. */
   readonly memtablesBytesMax?: number;
+  readonly memtablesExtraBytes?: number;
   readonly memtablesReserveBytes?: number;
   readonly diskReserveBytes?: number;
   /** A simulation can give snapshots, and entries that are read back from the log, limits of their own beside the background budget. */

@@ -81,6 +81,7 @@ export class LmdbEngine implements Engine {
   onScrubbed: ((records: number) => void) | undefined;
   isGarbage: (key: Uint8Array) => boolean = () => false;
   scrubPace: Pace = AT_ONCE;
+  syncMs = 0;
   readonly ready: Promise<void>;
   readonly #file: string;
   readonly #diskShare: number;
@@ -436,6 +437,7 @@ export class LmdbEngine implements Engine {
         this.#records.resetReadTxn();
         this.#readers.committed();
     }
+    if (answer.kind === 'committed') this.syncMs = answer.syncMs;
     const { resolve } = this.#waiting.shift() as Waiting;
     if (this.#waiting.length === 0) this.#thread.worker.unref();
     resolve(answer);

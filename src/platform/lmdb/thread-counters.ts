@@ -41,6 +41,12 @@ export class ThreadCounters {
     return this.#queuedMs - before;
   }
 
+  /** A clock in milliseconds that advances only while the thread neither runs nor waits for a processor. */
+  blockedMs(): number {
+    const { user, system } = process.threadCpuUsage();
+    return performance.now() - (user + system) / 1e3 - (this.#queuedNs?.() ?? 0) / 1e6;
+  }
+
   /** Takes a sample unless there is a recent one. */
   refreshSample(now: number): void {
     if (now - this.#sampledAt > SAMPLE_MS) this.sampleQueue();

@@ -11,6 +11,7 @@ import { CopyWriter, type CopyWriterOptions } from './copy-writer.ts';
 import type { OnDamage } from './digests.ts';
 import { anyCodeOf } from './lmdb-error.ts';
 import { BUFFERS_MAX, ENVIRONMENT, SMALL_COMMIT_BYTES } from './options.ts';
+import { ThreadCounters } from './thread-counters.ts';
 import type { ThreadDatabase } from './thread-database.ts';
 import { yieldToMainThread } from './thread-priority.ts';
 import type { Answer, Part, WriterData, WriterRequest } from './writer-thread.ts';
@@ -32,6 +33,7 @@ class Writer {
   /** The database that a copy has replaced, until the main thread has closed it. */
   #replaced: WrittenDatabase | undefined;
   readonly #sent: Int32Array;
+  readonly #counters = new ThreadCounters();
   /** The number of requests that were received. */
   #received = 0;
 
@@ -154,7 +156,7 @@ class Writer {
     const answer = this.#transaction(() => {
       for (const { chunk, inFragments } of orders)
         if (chunk) this.#database.writeChunk(chunk, inFragments);
-    });
+    }, orders.length);
     for (const _ of orders) postAnswer(answer);
     for (const { buffer } of chunks) postAnswer({ kind: 'free', buffer }, [buffer]);
   }
@@ -185,10 +187,16 @@ class Writer {
     return answer;
   }
 
-  #transaction(write: () => void): Answer {
+  /** The commits that share the transaction also share its wait for the disk. */
+  #transaction(write: () => void, commits = 1): Answer {
     return orFailed(() => {
-      this.#database.transaction(write);
-      return { kind: 'done' };
+      let writtenAt = 0;
+      this.#database.transaction(() => {
+        write();
+        writtenAt = this.#counters.blockedMs();
+      });
+      const syncMs = Math.max(0, this.#counters.blockedMs() - writtenAt) / commits;
+      return { kind: 'committed', syncMs };
     });
   }
 }

@@ -37,6 +37,7 @@ export type CopyRequest =
  */
 export type Answer =
   | { readonly kind: 'ready' | 'done' | 'replaced' | 'closed' }
+  | { readonly kind: 'committed'; readonly syncMs: number }
   | { readonly kind: 'copied'; readonly step: CopyStep }
   | Failed
   | { readonly kind: 'deleted'; readonly deleted: Deleted }

@@ -140,10 +140,12 @@ function gainOf({ name, disk, engine }: NamedVitals): readonly Finding[] {
   return [warning(message, `New items reuse them. ${remedy}`)];
 }
 
-function speedOf({ name, logWrites: { meanMs, pendingMs } }: NamedVitals): readonly Finding[] {
+function speedOf({ name, logWrites: { meanMs, pendingMs }, isDiskBound }: NamedVitals): Finding[] {
   const advice =
     'Look for other load on its disk and processors, or move the node to a faster disk.';
+  const remedy = 'Use a volume that allows more requests a second, or add nodes (docs/sizing.md).';
   return [
+    ...(isDiskBound ? [warning(`the disk of ${name} limits its writes`, remedy)] : []),
     ...byThreshold(
       meanMs ?? 0,
       WRITE_MS,

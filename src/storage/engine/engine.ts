@@ -69,6 +69,8 @@ export interface Engine extends Reader {
    * again.
    */
   commitStored(keys: readonly Uint8Array[]): Commit;
+  /** For how long the commit that has just become durable has waited for the disk, in milliseconds. */
+  readonly syncMs: number;
   /**
    * Deletes the beginning of a range by one commit, without reading it on this thread. No other commit may write to the range. Resolves
    * when that is durable, and rejects like a commit. It may use the last free space on the disk.

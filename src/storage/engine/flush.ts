@@ -1,6 +1,7 @@
 import { concatBytes } from '../../base/bytes/index.ts';
 import { InvariantError } from '../../base/invariant/index.ts';
 import type { Pace } from '../../base/ports/index.ts';
+import type { DiskSpeed } from './disk-speed.ts';
 import type { Engine, WantedRange, Write } from './engine.ts';
 import { pack, packedBytes, unpacked } from './packed.ts';
 import {
@@ -13,23 +14,34 @@ import {
   type StateRecord,
 } from './space.ts';
 
-/** The maximum number of writes in one part. Each write may change another page, and writes to the log wait while these are written. */
-const PART_WRITES = 256;
+/** The number of writes in a usual commit. Each write may change another page, and writes to the log wait while these are written. */
+const USUAL_WRITES = 256;
+/** The maximum number of writes in one part, and so in the smallest commit. A volume of 3,000 requests a second takes 14 ms for it. */
+const PART_WRITES = 32;
 /**
- * The number of parts that an urgent flush commits at once. Each commit takes some turns of the event loop, in which a busy node applies
- * megabytes.
+ * An urgent flush writes as much as this many usual commits at once. Each commit takes some turns of the event loop, in which a busy node
+ * applies megabytes.
  */
-const URGENT_PARTS = 16;
+const URGENT_SIZE = 16;
 /**
- * Such parts are applied by several commits of this many, which are in flight together. A write may copy two pages, and LMDB keeps the
+ * It is applied by several commits of this size, which are in flight together. A write may copy two pages, and LMDB keeps the
  * memory of its largest commit for ever.
  */
-const APPLIED_PARTS_MAX = 4;
+const APPLIED_SIZE_MAX = 4;
 /**
  * The size of one stored piece, in bytes. Such a value fits into one page of LMDB (8 KiB). A longer one needs adjacent pages. After
  * large deletions, LMDB would search all free pages for them.
  */
 const PIECE_BYTES = 8128;
+const FETCHED_RANGES_MAX = 256;
+
+type Host = { readonly engine: Engine; readonly budget: { readonly speed: DiskSpeed } };
+
+/** The writes that are packed together. A commit takes whole parts. */
+interface Part {
+  readonly writes: number;
+  readonly bytes: number;
+}
 
 /**
  * Flushes a large memtable in many small commits at a limited pace, so that processors and disk are free for other work. Like a
@@ -43,31 +55,57 @@ const PIECE_BYTES = 8128;
  * 3. It applies the pieces part by part. Meanwhile, readers find the data in the memtable.
  * 4. The last commit has the new applied index, and deletes the pieces and the marker.
  *
+ * On a slow disk, the commits are smaller still. They grow as the flush falls behind, which gives it a larger share of the disk than the
+ * log, and so slows clients down before they have to be refused.
+ *
  * If a start finds a commit marker, it reads the pieces into a memtable again, and the next flush continues with step 3.
  */
 export class PartedFlush {
   readonly #engine: Engine;
   readonly #replica: number;
   readonly #partBytes: number;
-  readonly #isUrgent: () => boolean;
+  readonly #speed: DiskSpeed;
+  readonly #urgency: () => number;
   /** The number of pieces in the engine, of this flush or of one that failed. */
   #pieces: number;
-  /** The size of each part that is staged, in bytes. */
-  #sizes: number[] = [];
+  /** The parts that are staged. */
+  #parts: Part[] = [];
   #committed: StateRecord | undefined;
 
-  constructor(engine: Engine, replica: number, partBytes: number, isUrgent = () => false) {
-    this.#isUrgent = isUrgent;
+  /** `urgency` is from 0 to 1. Only a slow disk knows the degrees between. */
+  constructor({ engine, budget }: Host, replica: number, partBytes: number, urgency: () => number) {
     this.#engine = engine;
     this.#replica = replica;
     this.#partBytes = partBytes;
+    this.#speed = budget.speed;
+    this.#urgency = urgency;
     this.#pieces = countStoredPieces(engine, replica);
   }
 
-  /** Takes over a flush that a crash interrupted after its commit marker. The next `run` with its record continues. */
-  resume({ record, parts }: FlushMarker): void {
+  /** Whether a memtable is small enough for a single commit. That may have twice the usual writes, since parts cost three more commits. */
+  isSmall({ size, bytes }: { readonly size: number; readonly bytes: number }): boolean {
+    const sizeMax = 2 * USUAL_WRITES * this.#size;
+    return bytes <= this.#partBytes && (!this.#speed.isSlow || size <= sizeMax);
+  }
+
+  /**
+   * Takes over a flush that a crash interrupted after its commit marker, and yields its writes, whose keys have the prefix of the space.
+   * The next `run` with its record continues.
+   */
+  *resume({ record, parts }: FlushMarker): Iterable<Write> {
+    let first = 0;
+    for (const count of parts) {
+      const keys = pieceKeys(this.#replica, first, first + count);
+      const pieces = keys.flatMap((key) => this.#engine.get(key) ?? []);
+      if (pieces.length < count)
+        throw new InvariantError(`replica ${this.#replica}: a committed flush lacks a piece`);
+      const part = concatBytes(pieces);
+      const writes = [...unpacked(part)];
+      this.#parts.push({ writes: writes.length, bytes: part.length });
+      yield* writes;
+      first += count;
+    }
     this.#committed = record;
-    this.#sizes = parts.map((pieces) => pieces * PIECE_BYTES);
   }
 
   /**
@@ -77,15 +115,16 @@ export class PartedFlush {
   async run(record: StateRecord, writes: Iterable<Write>, pace: Pace): Promise<void> {
     if (this.#committed !== record) await this.#stage(record, writes, pace);
     let first = 0;
-    for (const sizes of this.#inCommits(this.#sizes, () => true)) {
-      const commits: Promise<void>[] = [];
-      for (let i = 0; i < sizes.length; i += APPLIED_PARTS_MAX) {
-        const end = first + sumOf(sizes.slice(i, i + APPLIED_PARTS_MAX).map(pieceCount));
-        commits.push(this.#engine.commitStored(pieceKeys(this.#replica, first, end)).durable);
-        first = end;
-      }
-      await Promise.all(commits);
-      await pace(sumOf(sizes));
+    const apply = async (parts: readonly Part[]) => {
+      const from = first;
+      first += sumOf(parts.map(({ bytes }) => pieceCount(bytes)));
+      await this.#engine.commitStored(pieceKeys(this.#replica, from, first)).durable;
+      const total = totalOf(parts);
+      this.#speed.count(total.writes, total.bytes, this.#engine.syncMs);
+    };
+    for (const parts of this.#inCommits(this.#parts, () => this.#size)) {
+      await Promise.all(this.#inCommits(parts, () => APPLIED_SIZE_MAX).map(apply));
+      await pace(totalOf(parts).bytes);
     }
     const state = recordWrite(this.#replica, record);
     await this.#engine.commit([state, ...this.removal()]).durable;
@@ -106,40 +145,53 @@ export class PartedFlush {
     this.#committed = undefined;
   }
 
-  /** Groups the parts by the commits that take them. `isEnough` decides unless the flush is urgent. */
-  *#inCommits<T>(parts: Iterable<T>, isEnough: (some: readonly T[]) => boolean): Generator<T[]> {
+  /** How much is written between two pauses, as a multiple of a usual commit. */
+  get #size(): number {
+    const urgency = this.#urgency();
+    if (urgency === 1) return URGENT_SIZE;
+    if (!this.#speed.isSlow) return 1;
+    const smallest = PART_WRITES / USUAL_WRITES;
+    // The square lets memtables grow before clients are slowed down.
+    return smallest * (APPLIED_SIZE_MAX / smallest) ** (urgency ** 2);
+  }
+
+  /** Groups the parts so that each group comes as near to the size as it can. A size below 1 reduces the writes, but not the bytes. */
+  *#inCommits<T extends Part>(parts: Iterable<T>, size: () => number): Generator<T[]> {
     const some: T[] = [];
     for (const part of parts) {
       some.push(part);
-      if (some.length === URGENT_PARTS || (!this.#isUrgent() && isEnough(some)))
-        yield some.splice(0);
+      const { writes, bytes } = totalOf(some);
+      const hasWrites = writes + part.writes / 2 >= USUAL_WRITES * size();
+      const hasBytes = bytes + part.bytes / 2 >= this.#partBytes * Math.max(1, size());
+      if (hasWrites || hasBytes) yield some.splice(0);
     }
     if (some.length > 0) yield some;
   }
 
   async #stage(record: StateRecord, writes: Iterable<Write>, pace: Pace): Promise<void> {
-    const sizes: number[] = [];
+    const staged: Part[] = [];
     let first = 0;
-    // Pieces fill their pages, so that their bytes count here and not their writes.
-    const isEnough = (some: readonly Uint8Array[]) =>
-      2 * sumOf(some.map(({ length }) => length)) > this.#partBytes;
-    for (const parts of this.#inCommits(partsFrom(writes, this.#partBytes), isEnough)) {
-      const values = parts.flatMap(splitIntoPieces);
+    // Pieces fill their pages, so that a part changes only as many pages as it has pieces.
+    const packed = partsFrom(writes, this.#partBytes).map(({ content, writes }) => {
+      staged.push({ writes, bytes: content.length });
+      return { content, writes: pieceCount(content.length), bytes: content.length };
+    });
+    for (const parts of this.#inCommits(packed, () => this.#size)) {
+      const values = parts.flatMap(({ content }) => splitIntoPieces(content));
       const end = first + values.length;
       const pieces = pieceKeys(this.#replica, first, end).map((key, i) => ({
         key,
         value: values[i],
       }));
       await this.#engine.commit(pieces).durable;
-      const lengths = parts.map(({ length }) => length);
-      sizes.push(...lengths);
       this.#pieces = Math.max(this.#pieces, end);
-      await pace(sumOf(lengths));
+      await pace(totalOf(parts).bytes);
       first = end;
     }
-    const value = encodeMarker({ record, parts: sizes.map(pieceCount) });
+    const value = encodeMarker({ record, parts: staged.map(({ bytes }) => pieceCount(bytes)) });
     await this.#engine.commit([{ key: flushMarkerKey(this.#replica), value }]).durable;
-    this.#sizes = sizes;
+    this.#speed.count(1, 0, this.#engine.syncMs);
+    this.#parts = staged;
     this.#committed = record;
   }
 }
@@ -153,51 +205,25 @@ function countStoredPieces(engine: Engine, replica: number): number {
   return pieces;
 }
 
-/** The state that the replica will have when its interrupted flush is completed; undefined if no flush was interrupted. */
-export function committedRecord(engine: Engine, replica: number): StateRecord | undefined {
+/** The marker of the flush that a crash interrupted, if there is one. Its writes take precedence over the engine's content. */
+export function committedMarker(engine: Engine, replica: number): FlushMarker | undefined {
   const stored = engine.get(flushMarkerKey(replica));
-  return stored && decodeMarker(stored).record;
+  return stored && decodeMarker(stored);
 }
 
-/** The pieces that `committedFlush` will read. Each part is a range of its own, so that several threads can fetch them. */
+/** The pieces that `PartedFlush.resume` will read, in many ranges, so that several threads can fetch them. */
 export function committedPieces(engine: Engine, replica: number): WantedRange[] {
-  const stored = engine.get(flushMarkerKey(replica));
-  let end = 0;
-  return (stored ? decodeMarker(stored).parts : []).map((keys) => {
-    const from = flushPieceKey(replica, end);
-    end += keys;
-    return { from, to: flushPieceKey(replica, end), keys, bytes: Number.POSITIVE_INFINITY };
+  const pieces = sumOf(committedMarker(engine, replica)?.parts ?? []);
+  const keys = Math.max(1, Math.ceil(pieces / FETCHED_RANGES_MAX));
+  return Array.from({ length: Math.ceil(pieces / keys) }, (_, i) => {
+    const [from, to] = [flushPieceKey(replica, i * keys), flushPieceKey(replica, (i + 1) * keys)];
+    return { from, to, keys, bytes: Number.POSITIVE_INFINITY };
   });
 }
 
-/** A committed flush that is not complete. */
-export interface CommittedFlush {
-  readonly marker: FlushMarker;
-  /** The keys have the prefix of the space. */
-  readonly writes: Iterable<Write>;
-}
-
-/** The flush that a crash interrupted. Its writes take precedence over the engine's content. */
-export function committedFlush(engine: Engine, replica: number): CommittedFlush | undefined {
-  const stored = engine.get(flushMarkerKey(replica));
-  if (!stored) return undefined;
-  const marker = decodeMarker(stored);
-  return { marker, writes: storedWrites(engine, replica, marker) };
-}
-
-function* storedWrites(engine: Engine, replica: number, { parts }: FlushMarker): Iterable<Write> {
-  let first = 0;
-  for (const pieces of parts) {
-    const end = first + pieces;
-    const part = pieceKeys(replica, first, end).map((key) => {
-      const piece = engine.get(key);
-      if (!piece)
-        throw new InvariantError(`replica ${replica}: a piece of a committed flush is missing`);
-      return piece;
-    });
-    yield* unpacked(concatBytes(part));
-    first = end;
-  }
+function totalOf(parts: readonly Part[]): Part {
+  const writes = sumOf(parts.map((part) => part.writes));
+  return { writes, bytes: sumOf(parts.map((part) => part.bytes)) };
 }
 
 function pieceCount(bytes: number): number {
@@ -223,7 +249,7 @@ function withoutPieces(replica: number, pieces: number): Write[] {
   return keys.map((key) => ({ key, value: undefined }));
 }
 
-function* partsFrom(writes: Iterable<Write>, partBytes: number): Generator<Uint8Array> {
+function* partsFrom(writes: Iterable<Write>, partBytes: number) {
   let part = new Uint8Array(partBytes);
   let view = new DataView(part.buffer);
   let at = 0;
@@ -231,7 +257,7 @@ function* partsFrom(writes: Iterable<Write>, partBytes: number): Generator<Uint8
   for (const write of writes) {
     const length = packedBytes(write);
     if (at > 0 && (at + length > part.length || count === PART_WRITES)) {
-      yield part.slice(0, at);
+      yield { content: part.slice(0, at), writes: count };
       at = 0;
       count = 0;
     }
@@ -243,5 +269,5 @@ function* partsFrom(writes: Iterable<Write>, partBytes: number): Generator<Uint8
     at += length;
     count++;
   }
-  if (at > 0) yield part.slice(0, at);
+  if (at > 0) yield { content: part.slice(0, at), writes: count };
 }

@@ -26,7 +26,7 @@
  *
  * The engine uses this much memory outside the JavaScript heap, whatever the number of replicas:
  *
- * - memtables: 48 MiB, beyond which applying pauses, and up to 128 MiB more while the disk is full
+ * - memtables: 48 MiB, beyond which applying pauses; up to 144 MiB more on a slow disk, and another 128 MiB while the disk is full
  * - free chunks for new memtables: 32 MiB
  * - writes in flight to LMDB: 4 MiB
  * - in LMDB, during a flush: 8 KiB for each page that it changes. This is at most one page for each put. For example, 45,000 puts

@@ -24,12 +24,14 @@ import { unpacked } from './packed.ts';
 import { lendPoisonable, poisonLentBuffer } from './poisoned-buffers.ts';
 import { Tree } from './tree.ts';
 
+type Stage = 'visible' | 'durable';
+
 export interface MemoryEngineOptions {
   /**
    * Runs `step` later, never within the call. A simulator can delay it with its clock. Commits keep their order whatever the delays
-   * are. The default is a microtask.
+   * are. The default is a microtask. A step that stores `puts` values may be told for how long it has waited for the disk.
    */
-  readonly schedule?: (stage: 'visible' | 'durable', step: () => void) => void;
+  readonly schedule?: (stage: Stage, step: (syncMs?: number) => void, puts?: number) => void;
   /** A commit is refused with `full` if all keys and values together would have more bytes than this. */
   readonly capacityBytes?: number;
 }
@@ -45,6 +47,7 @@ interface PendingCommit {
   /** Returns the writes. It is called when the commit becomes visible. */
   readonly writes: () => readonly Write[];
   version: Version | undefined;
+  puts?: number;
   /** Resolves the promise of the stage that the commit waits for. */
   resolve: () => void;
   reject: (error: unknown) => void;
@@ -69,6 +72,7 @@ export class MemoryEngine implements Engine {
   scrubPace = AT_ONCE;
   readonly scrub = undefined;
   readonly usage = undefined;
+  syncMs = 0;
   #failure: DiskError | undefined;
   readonly #damagedKeys = new Map<string, Uint8Array>();
   #lostKeys: readonly Uint8Array[] = [];
@@ -278,20 +282,22 @@ export class MemoryEngine implements Engine {
     if (this.#state === 'open') this.#state = 'closed';
   }
 
-  #stage(commit: PendingCommit, stage: 'visible' | 'durable'): Promise<void> {
+  #stage(commit: PendingCommit, stage: Stage): Promise<void> {
     const queue = stage === 'visible' ? this.#invisible : this.#undurable;
     queue.push(commit);
     return new Promise<void>((resolve, reject) => {
       commit.resolve = resolve;
       commit.reject = reject;
-      this.#schedule(stage, () => {
+      const step = (syncMs = 0) => {
         if (this.#state === 'dead') return;
+        this.syncMs = syncMs;
         // Whichever delay ends first, the oldest commit is next.
         const oldest = queue.shift() as PendingCommit;
         if (stage === 'visible') this.#makeVisible(oldest);
         else this.#makeDurable(oldest);
         this.#notifyIdle();
-      });
+      };
+      this.#schedule(stage, step, commit.puts);
     });
   }
 
@@ -317,6 +323,7 @@ export class MemoryEngine implements Engine {
     if (this.cache) for (const { key } of writes) this.cache.keep(key);
     this.#visible = version;
     commit.version = version;
+    commit.puts = writes.filter(({ value }) => value).length;
     commit.resolve();
   }
 

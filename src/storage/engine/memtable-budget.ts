@@ -1,4 +1,5 @@
 import { InvariantError } from '../../base/invariant/index.ts';
+import { DiskSpeed } from './disk-speed.ts';
 
 /**
  * While applying pauses, at most this fraction of the reserve may wait to be applied, since the effects of the entries must fit into
@@ -7,12 +8,17 @@ import { InvariantError } from '../../base/invariant/index.ts';
 const WAITING_DIVISOR = 4;
 /** The rest of the memtables is for the entries in flight, and for quiet tables (Q1). */
 export const NEARLY_FULL = 3 / 4;
+/** Memtables take extra memory for at most this many keys, since a restart has to apply them again. */
+const EXTENDED_KEYS_MAX = 200_000;
 
 /**
  * Limits the size of the memtables of all replicas of a node together, in bytes (S4).
  *
- * Usually, applying pauses at `limit` until a flush is complete. If the disk is full, no flush succeeds for a long time. Committed
- * entries must still be applied, since consistent reads would fail otherwise (L4). Therefore, there is a reserve from the flush
+ * Applying pauses at the limit until a flush is complete. That is the `usual` one, unless flushes fall behind on a slow disk. Then
+ * the `extra` is added. Flushes begin as early as ever, but each finds more in its memtable, so that more writes share a page.
+ *
+ * If the disk is full, the limit includes the `extra`, which a leader or an earlier process may have used. Then no flush succeeds for a long
+ * time. Committed entries must still be applied, since consistent reads would fail otherwise (L4). Therefore, there is a reserve from the flush
  * that finds the disk full to the one that finds free space again:
  *
  * - Leaders accept no new proposals (`mayPropose`), except those that free space, which count like the entries of followers.
@@ -27,18 +33,48 @@ export const NEARLY_FULL = 3 / 4;
  * that are much smaller than their items of 400 KB. Then consistent reads are sent to other replicas until there is free space.
  */
 export class MemtableBudget {
-  readonly #limit: number;
+  readonly speed = new DiskSpeed();
+  readonly #usual: number;
+  readonly #extra: number;
   readonly #reserve: number;
+  /** It stays set until the memtables fit the usual limit again, so that applying does not pause when the disk turns fast. */
+  #isExtended = false;
   #bytes = 0;
+  #keys = 0;
+  #retainedBytes = 0;
   #liveBytes = 0;
   #waitingBytes = 0;
   #beforeImageBytes = 0;
   /** The states whose last flush found the disk full. */
   readonly #withoutRoom = new Set<object>();
 
-  constructor(limit: number, reserve: number) {
-    this.#limit = limit;
+  constructor(usual: number, reserve: number, extra = 0) {
+    this.#usual = usual;
     this.#reserve = reserve;
+    this.#extra = extra;
+  }
+
+  get #limit(): number {
+    if (this.isDiskFull) return this.#usual + this.#extra;
+    if (!this.#isExtended) return this.#usual;
+    const byKeys = (EXTENDED_KEYS_MAX * this.#bytes) / this.#keys;
+    return Math.max(this.#usual, Math.min(this.#usual + this.#extra - this.#retainedBytes, byKeys));
+  }
+
+  /** The ratio of the present limit to the usual one. */
+  get extension(): number {
+    return this.#limit / this.#usual;
+  }
+
+  /** Whether flushes fall behind because the disk is slow. Their pauses alone can take the memtables a little into the extra memory. */
+  get isDiskBound(): boolean {
+    return this.speed.isSlow && this.extraUsed >= 1 / 8 && !this.isDiskFull;
+  }
+
+  /** How much of the extra memory is used, from 0 to 1. */
+  get extraUsed(): number {
+    const used = this.#bytes / NEARLY_FULL - this.#usual;
+    return used <= 0 ? 0 : Math.min(1, used / (this.#limit - this.#usual));
   }
 
   /** The part of the memtables that flushes would store, in bytes. */
@@ -51,12 +87,25 @@ export class MemtableBudget {
     return this.#waitingBytes;
   }
 
-  /** Adds the bytes by which the memtables have grown. The numbers are negative if they have shrunk. */
-  grew(bytes: number, liveBytes: number): void {
+  /** Adds the bytes and keys by which the memtables have grown. The numbers are negative if they have shrunk. */
+  grew(bytes: number, liveBytes: number, keys: number): void {
     this.#bytes += bytes;
+    this.#keys += keys;
     this.#liveBytes += liveBytes;
     if (this.#bytes < 0) throw belowZero('memtables', this.#bytes, bytes);
     if (this.#liveBytes < 0) throw belowZero('live values', this.#liveBytes, liveBytes);
+    if (this.#isExtended || this.speed.isSlow) this.extend();
+  }
+
+  /** Adds the extra memory if the memtables need it. A start does this for a flush that it resumes, before it knows the disk. */
+  extend(): void {
+    this.#isExtended = this.#bytes >= NEARLY_FULL * this.#usual;
+  }
+
+  /** Adds the size of flushed memtables that only views keep in memory. They take from the extra memory. */
+  retained(bytes: number): void {
+    this.#retainedBytes += bytes;
+    if (this.#retainedBytes < 0) throw belowZero('views', this.#retainedBytes, bytes);
   }
 
   /** Adds the size of entries that wait to be applied. The number is negative when they have been applied. */
@@ -73,7 +122,7 @@ export class MemtableBudget {
 
   /** Those of all snapshots together may take half as much memory as the memtables, in addition to them. */
   get hasRoomForBeforeImages(): boolean {
-    return 2 * this.#beforeImageBytes < this.#limit;
+    return 2 * this.#beforeImageBytes < this.#usual;
   }
 
   /** Records whether the last flush of a replica's state found free space on the disk. */
@@ -84,12 +133,12 @@ export class MemtableBudget {
 
   /** Whether it is time to flush. After a crash, the content of the memtables is applied again, and a flush takes time. */
   get isFilling(): boolean {
-    return 8 * this.#bytes >= 3 * this.#limit;
+    return 8 * this.#bytes >= 3 * this.#usual;
   }
 
-  /** How urgent a flush is, from 0 at three eighths of the limit to 1 at five eighths. */
+  /** How urgent a flush is, from 0 at three eighths of the usual limit to 1 at five eighths. */
   get pressure(): number {
-    return Math.min(1, Math.max(0, (8 * this.#bytes) / this.#limit - 3) / 2);
+    return Math.min(1, Math.max(0, (8 * this.#bytes) / this.#usual - 3) / 2);
   }
 
   /** Whether flushes fall behind, so that applying will pause unless fewer writes are admitted. */

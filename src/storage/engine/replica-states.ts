@@ -3,7 +3,7 @@ import { AT_ONCE, type Pace } from '../../base/ports/index.ts';
 import { ChunkPool } from './arena.ts';
 import { DiskReserve } from './disk-reserve.ts';
 import type { Engine, EngineDamage, Range, Wanted, Write } from './engine.ts';
-import { committedFlush, committedPieces, committedRecord } from './flush.ts';
+import { committedMarker, committedPieces } from './flush.ts';
 import { MemtableBudget } from './memtable-budget.ts';
 import { Prefetcher } from './prefetcher.ts';
 import { DELETE_STEP } from './range-deleter.ts';
@@ -31,6 +31,8 @@ const ONE = Uint8Array.of(1);
 export interface ReplicaStatesOptions extends ReplicaStateOptions {
   /** The maximum size of the memtables of all replicas together, in bytes. The default is 48 MiB. */
   readonly memtablesBytesMax?: number;
+  /** How much more they may take while flushes fall behind on a slow disk, in bytes. The default is 0. */
+  readonly memtablesExtraBytes?: number;
   /** How much more they may take while the disk is full (`MemtableBudget`), in bytes. The default is 128 MiB. */
   readonly memtablesReserveBytes?: number;
   /** See `DiskReserve`. The default is 64 MiB. */
@@ -75,6 +77,7 @@ export class ReplicaStates implements SharedStates {
     this.budget = new MemtableBudget(
       options.memtablesBytesMax ?? MEMTABLES_BYTES_MAX,
       options.memtablesReserveBytes ?? MEMTABLES_RESERVE_BYTES,
+      options.memtablesExtraBytes,
     );
     this.reserve = new DiskReserve(engine, this.budget, options.diskReserveBytes);
     this.prefetcher = new Prefetcher(engine, options.hashSeed ?? 0);
@@ -125,7 +128,9 @@ export class ReplicaStates implements SharedStates {
 
   /** The durable index of one replica, or 0 if it has no state. */
   durableIndex(replica: number): number {
-    return (committedRecord(this.engine, replica) ?? this.#records.get(replica))?.index ?? 0;
+    return (
+      (committedMarker(this.engine, replica)?.record ?? this.#records.get(replica))?.index ?? 0
+    );
   }
 
   /**
@@ -140,10 +145,10 @@ export class ReplicaStates implements SharedStates {
     try {
       const fetched = this.#fetches.get(replica);
       if (fetched) await fetched;
-      const interrupted = committedFlush(this.engine, replica);
-      if (interrupted) this.#records.set(replica, interrupted.marker.record);
+      const interrupted = committedMarker(this.engine, replica);
+      if (interrupted) this.#records.set(replica, interrupted.record);
       const record = this.#records.get(replica) ?? (await this.#create(replica));
-      const state = new ReplicaState(this, replica, record, this.#options, interrupted);
+      const state = new ReplicaState(this, replica, record, this.#options);
       this.#opened.set(replica, state);
       return state;
     } catch (error) {

@@ -216,6 +216,7 @@ export function engineContract(harness: () => EngineHarness): void {
     const { durable } = engine.commitStored(pieces);
     const last = engine.commit([put('d', 'last'), del('stored1'), del('stored2')]);
     await Promise.all([stored.durable, durable, last.durable]);
+    expect(engine.syncMs).toBeGreaterThanOrEqual(0);
     expect(rangeOf(engine, { from: bytes('a'), to: bytes('z') })).toEqual([
       'a=new',
       'c=',

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { utf8, utf8Text } from '../../../src/base/bytes/index.ts';
-import { committedRecord } from '../../../src/storage/engine/flush.ts';
+import { committedMarker } from '../../../src/storage/engine/flush.ts';
 import {
   CacheModel,
   MemoryEngine,
@@ -53,7 +53,7 @@ function heldEngine() {
 /** Refuses one commit, when the marker of replica 1 exists and a part of the committed writes was applied. */
 function failAfterMarker(engine: MemoryEngine): void {
   let commits = 0;
-  engine.fault = () => (committedRecord(engine, 1) && ++commits === 2 ? 'full' : undefined);
+  engine.fault = () => (committedMarker(engine, 1) && ++commits === 2 ? 'full' : undefined);
 }
 
 /** Twenty keys at index 1. At index 2, all of them are changed and one is deleted. One value takes several pieces. */
@@ -244,4 +244,18 @@ describe('a flush that takes its time', () => {
     await settled(flushed);
     expect(b.needsFlush).toBe(false);
   });
+});
+
+it('[S4] memtables that a view retains after their flush take from the extra memory until it closes', async () => {
+  const limits = { memtablesBytesMax: 10_000, memtablesExtraBytes: 30_000 };
+  const states = new ReplicaStates(new MemoryEngine(), limits);
+  states.budget.speed.isSlow = true;
+  const state = await states.open(1);
+  state.apply(1, 1, [put('a', 'x'.repeat(10_000))]);
+  const views = [state.view(), state.view()];
+  await state.flush();
+  state.apply(2, 1, [put('b', 'x'.repeat(10_000))]);
+  expect(states.budget.extension).toBeCloseTo(3, 1);
+  for (const view of views) view.close();
+  expect(states.budget.extension).toBe(4);
 });
