@@ -22,6 +22,7 @@ import { streams } from './streams.ts';
 import { testSuite } from './test-suite/test-suite.ts';
 import { transactions } from './transactions.ts';
 import { vectors } from './vectors.ts';
+import { volume } from './volume/volume.ts';
 import { wide } from './wide/wide.ts';
 import { writes } from './writes.ts';
 
@@ -38,6 +39,7 @@ export const BENCH: Suite = {
     background,
     archive,
     disk,
+    volume,
     vectors,
     transactions,
     indexes,
