@@ -281,8 +281,8 @@ export const MUTANTS: readonly Mutant[] = [
     worlds: 'flushes',
     rule: 'G16',
     file: 'storage/engine/replica-state.ts',
-    from: 'await this.#engine.commit(all()).durable;',
-    to: 'await this.#engine.commit(first).durable;\n    await this.#engine.commit(all()).durable;',
+    from: 'await this.#engine.commit(Iterator.concat(first, writes)).durable;',
+    to: 'await this.#engine.commit(first).durable;\n    await this.#engine.commit(Iterator.concat(first, writes)).durable;',
   },
   {
     name: 'a flush in parts without its commit marker',

@@ -10,6 +10,8 @@ const WAITING_DIVISOR = 4;
 export const NEARLY_FULL = 3 / 4;
 /** Memtables take extra memory for at most this many keys, since a restart has to apply them again. */
 const EXTENDED_KEYS_MAX = 200_000;
+/** They take at most this much for each key. Longer values share no page, so that larger flushes would only last longer. */
+const EXTRA_PER_KEY = 4096;
 
 /**
  * Limits the size of the memtables of all replicas of a node together, in bytes (S4).
@@ -58,7 +60,8 @@ export class MemtableBudget {
     if (this.isDiskFull) return this.#usual + this.#extra;
     if (!this.#isExtended) return this.#usual;
     const byKeys = (EXTENDED_KEYS_MAX * this.#bytes) / this.#keys;
-    return Math.max(this.#usual, Math.min(this.#usual + this.#extra - this.#retainedBytes, byKeys));
+    const extra = Math.min(this.#extra - this.#retainedBytes, EXTRA_PER_KEY * this.#keys);
+    return Math.max(this.#usual, Math.min(this.#usual + extra, byKeys));
   }
 
   /** The ratio of the present limit to the usual one. */

@@ -251,11 +251,13 @@ it('[S4] memtables that a view retains after their flush take from the extra mem
   const states = new ReplicaStates(new MemoryEngine(), limits);
   states.budget.speed.isSlow = true;
   const state = await states.open(1);
-  state.apply(1, 1, [put('a', 'x'.repeat(10_000))]);
+  const writes = Array.from({ length: 10 }, (_, i) => put(`${i}`, 'x'.repeat(1_000)));
+  state.apply(1, 1, writes);
+  const retained = state.memtableBytes;
   const views = [state.view(), state.view()];
   await state.flush();
-  state.apply(2, 1, [put('b', 'x'.repeat(10_000))]);
-  expect(states.budget.extension).toBeCloseTo(3, 1);
+  state.apply(2, 1, writes);
+  expect(states.budget.extension).toBeCloseTo(4 - retained / 10_000);
   for (const view of views) view.close();
   expect(states.budget.extension).toBe(4);
 });

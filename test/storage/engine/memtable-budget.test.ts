@@ -64,6 +64,10 @@ test('[S4] the extra memory is not for more keys than a restart replays quickly'
   expect(budgetOn(true).resize(47, 10_000)).toMatchObject({ isFull: false, extension: 1 });
 });
 
+test('[S4] the extra memory is not for values that have pages of their own', () => {
+  expect(budgetOn(true).resize(49, 3)).toMatchObject({ isFull: true, isDiskBound: true });
+});
+
 test('[S4] memtables that views retain take from the extra memory alone', () => {
   const { budget, resize } = budgetOn(true);
   resize(40);
