@@ -30,7 +30,8 @@ const DEFAULTS = {
 type VolumeRun = RunOf<typeof DEFAULTS>;
 
 export const volume: Scenario<typeof DEFAULTS> = {
-  about: 'Random puts on one node whose [volume](#an-ordinary-cloud-volume) serves a limited number of `--requests` a second.',
+  about:
+    'Random puts on one node whose [volume](#an-ordinary-cloud-volume) serves a limited number of `--requests` a second.',
   defaults: DEFAULTS,
   tiny: ['--keys 2000 --rate 100 --seconds 1'],
   needs: ['root'],
