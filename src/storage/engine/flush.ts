@@ -155,14 +155,17 @@ export class PartedFlush {
     return smallest * (APPLIED_SIZE_MAX / smallest) ** (urgency ** 2);
   }
 
-  /** Groups the parts so that each group comes as near to the size as it can. A size below 1 reduces the writes, but not the bytes. */
+  /**
+   * Groups the parts so that each group comes as near to the size as it can. A size below 1 reduces the writes, but not the bytes. A part that
+   * is more than half full counts as a full one, so that an urgent commit has as many of the largest items as it has parts.
+   */
   *#inCommits<T extends Part>(parts: Iterable<T>, size: () => number): Generator<T[]> {
+    const share = ({ bytes }: Part) => (2 * bytes > this.#partBytes ? 1 : bytes / this.#partBytes);
     const some: T[] = [];
     for (const part of parts) {
       some.push(part);
-      const { writes, bytes } = totalOf(some);
-      const hasWrites = writes + part.writes / 2 >= USUAL_WRITES * size();
-      const hasBytes = bytes + part.bytes / 2 >= this.#partBytes * Math.max(1, size());
+      const hasWrites = totalOf(some).writes + part.writes / 2 >= USUAL_WRITES * size();
+      const hasBytes = sumOf(some.map(share)) + share(part) / 2 >= Math.max(1, size());
       if (hasWrites || hasBytes) yield some.splice(0);
     }
     if (some.length > 0) yield some;

@@ -58,10 +58,19 @@ export class MemtableBudget {
 
   get #limit(): number {
     if (this.isDiskFull) return this.#usual + this.#extra;
-    if (!this.#isExtended) return this.#usual;
+    return this.#isExtended ? this.#extendedLimit : this.#usual;
+  }
+
+  get #extendedLimit(): number {
     const byKeys = (EXTENDED_KEYS_MAX * this.#bytes) / this.#keys;
     const extra = Math.min(this.#extra - this.#retainedBytes, EXTRA_PER_KEY * this.#keys);
     return Math.max(this.#usual, Math.min(this.#usual + extra, byKeys));
+  }
+
+  /** Whether flushes can afford to fall behind, since the disk is slow and the memtables can grow for what they hold. */
+  get mayFallBehind(): boolean {
+    const hasShortValues = this.#bytes < EXTRA_PER_KEY * this.#keys;
+    return this.speed.isSlow && hasShortValues && this.#extendedLimit > this.#usual;
   }
 
   /** The ratio of the present limit to the usual one. */

@@ -68,6 +68,13 @@ test('[S4] the extra memory is not for values that have pages of their own', () 
   expect(budgetOn(true).resize(49, 3)).toMatchObject({ isFull: true, isDiskBound: true });
 });
 
+test('[S4] flushes may fall behind only if the memtables can grow for what they hold', () => {
+  const mayFallBehind = (keysPerMib: number) => budgetOn(true).resize(30, keysPerMib).mayFallBehind;
+  expect([3, 50, 1_000, 10_000].map(mayFallBehind)).toEqual([false, false, true, false]);
+  expect(budgetOn(false).resize(30).mayFallBehind).toBe(false);
+  expect(budgetOn(true).budget.mayFallBehind).toBe(false);
+});
+
 test('[S4] memtables that views retain take from the extra memory alone', () => {
   const { budget, resize } = budgetOn(true);
   resize(40);

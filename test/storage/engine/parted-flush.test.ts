@@ -84,3 +84,13 @@ test('[E1] a flush that is resumed has commits of the usual size', async () => {
   expect(sizes()).toEqual([256, 256]);
   expect(writes.map(({ key }) => engine.get(key))).toEqual(writes.map(({ value }) => value));
 });
+
+test.each([
+  [400_000, 4],
+  [150_000, 4],
+  [20_000, 52],
+])('[E1] an urgent commit has four parts of items of %i bytes', async (bytes, writes) => {
+  const { flush, sizes } = flushOn({ msPerWrite: 0 }, 1);
+  await flush.run(RECORD, writesOf(8 * writes, bytes), AT_ONCE);
+  expect(sizes()).toEqual(Array(8).fill(writes));
+});
