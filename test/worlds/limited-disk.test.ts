@@ -84,6 +84,21 @@ test('[S4] a disk that is the limit gets more memory and is reported, until it i
   expect(await lost()).toEqual([]);
 });
 
+test.each([
+  { groups: 1, seconds: 7 },
+  { groups: 4, seconds: 6 },
+])(
+  '[S4] the replay of $groups groups waits for no flush, although the interrupted one is small',
+  async ({ groups, seconds }) => {
+    const { world, machine, load, memtableBytes } = await nodeOn(500, groups);
+    await load(700, seconds);
+    expect(memtableBytes()).toBeGreaterThan(LIMITS.memtablesBytesMax);
+    machine.powerOff();
+    await world.start('n1');
+    await world.until(() => memtableBytes() > 1.25 * LIMITS.memtablesBytesMax, 2_000);
+  },
+);
+
 test.each(['stop', 'power cut'])(
   '[E1] [L3] a node with extra memtables is back soon after a %s, and has all writes',
   async (end) => {

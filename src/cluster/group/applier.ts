@@ -77,6 +77,8 @@ export class Applier {
   apply(slice: ApplySlice): void {
     const [state, backlog] = [this.#state, this.#backlog];
     const before = state.appliedIndex;
+    // The last process may have used the extra memory. Without it, the replay would wait for whole flushes of a slow disk.
+    if (before < this.#replayEnd) state.extend();
     while (!state.isFull && !slice.isOver) {
       const entry = backlog.first;
       if (!entry || this.#prefetch.holds(entry)) break;

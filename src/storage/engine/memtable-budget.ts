@@ -109,7 +109,7 @@ export class MemtableBudget {
     if (this.#isExtended || this.speed.isSlow) this.extend();
   }
 
-  /** Adds the extra memory if the memtables need it. A start does this for a flush that it resumes, before it knows the disk. */
+  /** Adds the extra memory if the memtables need it. A start does this for its replay and a flush that it resumes, before it knows the disk. */
   extend(): void {
     this.#isExtended = this.#bytes >= NEARLY_FULL * this.#usual;
   }
