@@ -15,6 +15,9 @@ import { startMongoDb } from './systems/mongodb.ts';
 import { fillAll, printIdleCosts, tuneAll } from './systems/preparation.ts';
 import type { System } from './systems/system.ts';
 
+/** The share of `--warm-up` that is repeated for each load. */
+const SECOND_WARM_UP = 1 / 4;
+
 const DEFAULTS = {
   vs: someOf(['etcd', 'mongodb'], []),
   ycsb: false,
@@ -101,6 +104,8 @@ async function compare(
 ): Promise<void> {
   await tuneAll(systems, load);
   await using players = await connectEach(systems, (one) => one.connect(load));
+  // The builds have been idle while a rival was tuned, and their first round would show that.
+  if (systems.some(({ tune }) => tune)) await run.warmUp(players, SECOND_WARM_UP);
   const samples = await run.inTurns(titleOf(load), players, load.rate ? OPEN_LOOP : { turnMs });
   for (const [rival, action, connections, must, aim] of load.rate ? [] : TARGETS) {
     const theirs = samples[systems.findIndex(({ name }) => name === rival)];

@@ -154,9 +154,9 @@ export class Run<Values extends object = object> extends Judges {
     this.record(title, subjects, await inRounds(subjects, this.#common.rounds, measure));
   }
 
-  /** Loads all players for `--warm-up` seconds. */
-  async warmUp(players: readonly Player[]): Promise<void> {
-    await warmUp(players, this.#common['warm-up']);
+  /** Loads all players for this share of `--warm-up` seconds. */
+  async warmUp(players: readonly Player[], share = 1): Promise<void> {
+    await warmUp(players, share * this.#common['warm-up']);
     await Promise.all(players.map(({ pids }) => quiet(pids)));
   }
 

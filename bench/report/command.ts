@@ -9,7 +9,7 @@ import type { Published } from './report.ts';
 
 /** The run that measures each part of docs/benchmarks.json. The last five make the table of features. */
 export const PARTS = {
-  requests: 'bench requests --vs etcd --seconds 2 --rounds 3 --warm-up 60',
+  requests: 'bench requests --vs etcd --seconds 2 --rounds 5 --warm-up 60',
   steady: 'bench steady --rows put --rates 200 --seconds 3 --rounds 3 --warm-up 40',
   ycsb: 'bench requests --ycsb --actions ycsb-a,ycsb-b,ycsb-e --keys 20000 --seconds 1 --rounds 3 --warm-up 25',
   suite: 'bench suite --rows items,mixed --rounds 3',
