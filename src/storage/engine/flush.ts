@@ -16,8 +16,11 @@ import {
 
 /** The number of writes in a usual commit. Each write may change another page, and writes to the log wait while these are written. */
 const USUAL_WRITES = 256;
-/** The maximum number of writes in one part, and so in the smallest commit. A volume of 3,000 requests a second takes 14 ms for it. */
-const PART_WRITES = 32;
+/**
+ * The maximum number of writes in one part on a slow disk, and so in the smallest commit. A volume of 3,000 requests a second takes 14 ms for
+ * it. Such parts fill their pieces badly, so that a fast disk gets parts of the size of a usual commit.
+ */
+const SLOW_PART_WRITES = 32;
 /**
  * An urgent flush writes as much as this many usual commits at once. Each commit takes some turns of the event loop, in which a busy node
  * applies megabytes.
@@ -150,7 +153,7 @@ export class PartedFlush {
     const urgency = this.#urgency();
     if (urgency === 1) return URGENT_SIZE;
     if (!this.#speed.isSlow) return 1;
-    const smallest = PART_WRITES / USUAL_WRITES;
+    const smallest = SLOW_PART_WRITES / USUAL_WRITES;
     // The square lets memtables grow before clients are slowed down.
     return smallest * (APPLIED_SIZE_MAX / smallest) ** (urgency ** 2);
   }
@@ -175,7 +178,8 @@ export class PartedFlush {
     const staged: Part[] = [];
     let first = 0;
     // Pieces fill their pages, so that a part changes only as many pages as it has pieces.
-    const packed = partsFrom(writes, this.#partBytes).map(({ content, writes }) => {
+    const writesMax = () => (this.#speed.isSlow ? SLOW_PART_WRITES : USUAL_WRITES);
+    const packed = partsFrom(writes, this.#partBytes, writesMax).map(({ content, writes }) => {
       staged.push({ writes, bytes: content.length });
       return { content, writes: pieceCount(content.length), bytes: content.length };
     });
@@ -252,14 +256,14 @@ function withoutPieces(replica: number, pieces: number): Write[] {
   return keys.map((key) => ({ key, value: undefined }));
 }
 
-function* partsFrom(writes: Iterable<Write>, partBytes: number) {
+function* partsFrom(writes: Iterable<Write>, partBytes: number, writesMax: () => number) {
   let part = new Uint8Array(partBytes);
   let view = new DataView(part.buffer);
   let at = 0;
   let count = 0;
   for (const write of writes) {
     const length = packedBytes(write);
-    if (at > 0 && (at + length > part.length || count === PART_WRITES)) {
+    if (at > 0 && (at + length > part.length || count >= writesMax())) {
       yield { content: part.slice(0, at), writes: count };
       at = 0;
       count = 0;
