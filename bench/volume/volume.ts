@@ -69,7 +69,10 @@ async function measureBuild(run: VolumeRun, build: Build) {
   const cluster = await new Cluster(build, device.directory, 1).start();
   const { client, ports, pids } = cluster;
   const value = randomBytes(size).toString('base64').slice(0, size);
-  const itemAt = (number: number) => `{"pk":{"S":"${number}"},"v":{"S":"${value}"}}`;
+  // A put that leaves its item as it is would never reach the engine.
+  let version = 0;
+  const itemAt = (number: number) =>
+    `{"pk":{"S":"${number}"},"n":{"N":"${++version}"},"v":{"S":"${value}"}}`;
   await cluster.alter('CreateTable', TABLE, {
     BillingMode: 'PAY_PER_REQUEST',
     KeySchema: [{ AttributeName: 'pk', KeyType: 'HASH' }],
