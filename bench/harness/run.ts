@@ -207,7 +207,7 @@ export class Run<Values extends object = object> extends Judges {
   async #paceOf(players: readonly Player[], { turnMs = TURN_MS, leadMs }: Turns): Promise<Pace> {
     const { seconds, 'turn-ms': given } = this.#common;
     const rehearsal = await playRound(players, { seconds: REHEARSAL_SECONDS, turnMs });
-    // A single player has nobody to take turns with.
+    // A single load needs no turns, and runs for the whole round.
     const fitted =
       players.length > 1 ? fittedTurnMs({ seconds, turnMs }, rehearsal) : 1000 * seconds;
     return { seconds, turnMs: given || fitted, leadMs };

@@ -1,7 +1,7 @@
 import { randomBytes, randomInt } from 'node:crypto';
-import { mkdirSync, readFileSync } from 'node:fs';
+import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
-import { sleep } from '../harness/proc.ts';
+import { anonymousMib, sleep } from '../harness/proc.ts';
 import { percentile } from '../harness/ratios.ts';
 import { type Build, PUBLISH, SERVERS } from '../harness/run.ts';
 import type { RunOf, Scenario } from '../harness/scenario.ts';
@@ -138,8 +138,4 @@ async function openLoop(rate: number, seconds: number, request: () => Promise<un
     await sleep(1);
   }
   await Promise.all(sent);
-}
-
-function anonymousMib(pid: number): number {
-  return Number(/RssAnon:\s+(\d+)/.exec(readFileSync(`/proc/${pid}/status`, 'utf8'))?.[1]) / 1024;
 }

@@ -40,7 +40,7 @@ const AT_DEFAULT = {
   unapplied: 64 * MIB,
   /** The memtables of all replicas. */
   memtables: 48 * MIB,
-  /** What they may take in addition while flushes fall behind on a slow disk. It falls to 0 at the lowest limit. */
+  /** The additional memory of the memtables while flushes fall behind on a slow disk. It falls to 0 at the lowest limit. */
   memtablesExtra: 144 * MIB,
   /** The threads that read from the disk while the data is not in memory. */
   readerThreads: 128 * MIB,
