@@ -6,7 +6,8 @@ import { percentile } from '../harness/ratios.ts';
 import { type Build, PUBLISH, SERVERS } from '../harness/run.ts';
 import type { RunOf, Scenario } from '../harness/scenario.ts';
 import { OK, THROTTLED } from '../load/client.ts';
-import { each } from '../load/loops.ts';
+import { closedLoop } from '../load/loops.ts';
+import { Paced } from '../load/paced.ts';
 import { Cluster } from '../systems/cluster.ts';
 import { ModelledVolume, makeImage } from './modelled-volume.ts';
 
@@ -81,17 +82,17 @@ async function measureBuild(run: VolumeRun, build: Build) {
   await client.fill(TABLE, keys, 8, itemAt);
 
   let failed = 0;
-  async function measure(load: (put: () => Promise<void>) => Promise<unknown>) {
+  async function measure(load: (put: (dueAt: number) => Promise<void>) => Promise<unknown>) {
     const latencies: number[] = [];
     const [before, began] = [device.served, performance.now()];
     let [throttled, memory] = [0, 0];
     const sampler = setInterval(() => {
       memory = Math.max(memory, anonymousMib(pids[0] ?? 0));
     }, 100);
-    await load(async () => {
+    await load(async (dueAt) => {
       const body = `{"TableName":"${TABLE}","Item":${itemAt(randomInt(keys))}}`;
-      const { kind, ms } = await client.attempt(ports[0] ?? 0, 'PutItem', body);
-      if (kind === OK) latencies.push(ms);
+      const { kind } = await client.attempt(ports[0] ?? 0, 'PutItem', body);
+      if (kind === OK) latencies.push(performance.now() - dueAt);
       else if (kind === THROTTLED) throttled++;
       else failed++;
     });
@@ -108,34 +109,22 @@ async function measureBuild(run: VolumeRun, build: Build) {
       MiB: memory,
     };
   }
-  const steady = (length: number) => measure((put) => openLoop(rate, length, put));
+  const steady = (length: number) =>
+    measure(async (put) => {
+      const load = new Paced((_, dueAt) => put(dueAt), rate);
+      await sleep(1000 * length);
+      await load.stop();
+    });
 
   // The flushes of the filling end meanwhile.
   await steady(seconds / 4);
   const unlimited = await steady(seconds);
   device.limit(requests);
   const limited = await steady(seconds);
-  const saturated = await measure((put) => inTurn(connections, seconds, put));
+  const saturated = await measure((put) =>
+    closedLoop(connections, 1000 * seconds, () => put(performance.now()).then(() => 1)),
+  );
   await cluster.kill(...cluster.nodes);
   run.checks.equal(`${build.name}: puts that failed`, failed, 0);
   return { unlimited, limited, saturated };
-}
-
-/** Each client sends its next request when it has a response. */
-function inTurn(clients: number, seconds: number, request: () => Promise<unknown>) {
-  const end = performance.now() + 1000 * seconds;
-  return each(clients, clients, async () => {
-    while (performance.now() < end) await request();
-  });
-}
-
-/** Sends requests at an even rate, without waiting for responses. */
-async function openLoop(rate: number, seconds: number, request: () => Promise<unknown>) {
-  const began = performance.now();
-  const sent: Promise<unknown>[] = [];
-  for (let ms = 0; ms < 1000 * seconds; ms = performance.now() - began) {
-    while (sent.length <= (rate * ms) / 1000) sent.push(request());
-    await sleep(1);
-  }
-  await Promise.all(sent);
 }

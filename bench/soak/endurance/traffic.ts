@@ -1,7 +1,7 @@
 import { sleep } from '../../harness/proc.ts';
+import { openLoop } from '../../load/paced.ts';
 import { until } from '../../systems/system.ts';
 import { Histogram } from '../load/histogram.ts';
-import { openLoop } from '../sick-node/paced.ts';
 import type { Output } from './output.ts';
 import type { Shop } from './shop/shop.ts';
 

@@ -5,9 +5,9 @@ import { forEach } from '../../../src/tools/client/index.ts';
 import { withFailover } from '../../../src/tools/failover/index.ts';
 import { blockWith } from '../../../test/support/manual.ts';
 import { launch, stop } from '../../harness/processes.ts';
+import { Paced } from '../../load/paced.ts';
 import { until } from '../../systems/system.ts';
 import type { Host } from './hosts.ts';
-import { Paced } from './paced.ts';
 import { call, KEYS, keyOf, PORT, TableName, urlOf } from './subjects.ts';
 
 /** The timeouts of the sample in docs/clients.md. */

@@ -1,13 +1,13 @@
 import { sleep } from '../../harness/proc.ts';
 import { run } from '../../harness/processes.ts';
 import type { Run } from '../../harness/run.ts';
+import { Paced } from '../../load/paced.ts';
 import { until } from '../../systems/system.ts';
 import { LoadProcess } from '../load/load-process.ts';
 import { summaryOf } from '../load/summary.ts';
 import { progress } from '../stage.ts';
 import type { Host } from './hosts.ts';
 import type { Options } from './options.ts';
-import { Paced } from './paced.ts';
 import { call, createTable, PORT, startFlotilla, statusOf, TableName, urlOf } from './subjects.ts';
 
 const POLL_MS = 5_000;

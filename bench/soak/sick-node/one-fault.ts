@@ -1,5 +1,6 @@
 import { sleep } from '../../harness/proc.ts';
 import type { Run } from '../../harness/run.ts';
+import { Paced } from '../../load/paced.ts';
 import { progress } from '../stage.ts';
 import {
   type Application,
@@ -11,7 +12,6 @@ import {
 } from './applications.ts';
 import { FOR_GOOD, type Heal, type Host } from './hosts.ts';
 import type { Options } from './options.ts';
-import { Paced } from './paced.ts';
 import { callEtcd, startEtcd, startFlotilla } from './subjects.ts';
 
 const WARM_UP_MS = 500;

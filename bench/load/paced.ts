@@ -1,4 +1,4 @@
-import { percentile } from '../../harness/ratios.ts';
+import { percentile } from '../harness/ratios.ts';
 
 const PER_SECOND = 100;
 
@@ -17,9 +17,9 @@ export class Paced {
   readonly #sent: Promise<unknown>[] = [];
   readonly #timer: NodeJS.Timeout;
 
-  constructor(send: (i: number) => Promise<unknown>, perSecond = PER_SECOND) {
+  constructor(send: (i: number, dueAt: number) => Promise<unknown>, perSecond = PER_SECOND) {
     this.#timer = openLoop(perSecond, (dueAt) => {
-      const ended = send(this.#sent.length).catch((error) => this.errors.push(error));
+      const ended = send(this.#sent.length, dueAt).catch((error) => this.errors.push(error));
       this.#sent.push(ended.then(() => this.#waits.push({ dueAt, ms: performance.now() - dueAt })));
     });
   }
