@@ -17,6 +17,7 @@ import {
   MAX_KEY_BYTES,
   type Range,
   type ScrubStatus,
+  type StoredWrites,
   type Wanted,
   type WantedRange,
   type Write,
@@ -210,12 +211,12 @@ export class LmdbEngine implements Engine {
     return this.#inOrder(() => this.#pack(writes));
   }
 
-  commitStored(keys: readonly Uint8Array[]): Commit {
+  commitStored(stored: StoredWrites): Commit {
     return this.#inOrder(async () => {
       await this.#checkRoom();
       if (this.#failure) throw this.#failure;
       const durable = this.#answer();
-      this.#thread.send({ kind: 'stored', keys, inFragments: this.#needsFragments() }, []);
+      this.#thread.send({ kind: 'stored', stored, inFragments: this.#needsFragments() }, []);
       return { durable };
     });
   }

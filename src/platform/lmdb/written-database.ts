@@ -14,6 +14,7 @@ import {
   PACKED_DELETE,
   PACKED_HEADER_BYTES,
   PACKED_ROOM_BYTES,
+  type StoredWrites,
   type WantedRange,
 } from '../../storage/engine/index.ts';
 import { checksum } from './checksum.ts';
@@ -128,11 +129,10 @@ export class WrittenDatabase {
     return deleted;
   }
 
-  /** Makes the writes that are stored in the values of these keys. */
-  writeStored(keys: readonly Uint8Array[], inFragments = false): void {
+  writeStored({ keys, from, to }: StoredWrites, inFragments = false): void {
     this.#stored.reset();
     for (const key of keys) this.#stored.raw(this.#storedPiece(key));
-    this.writeChunk(this.#stored.view(), inFragments);
+    this.writeChunk(this.#stored.view().subarray(from, to), inFragments);
   }
 
   /** `inFragments`: long values are stored in fragments. */

@@ -64,11 +64,8 @@ export interface Engine extends Reader {
    * buffer.
    */
   commit(writes: Iterable<Write>): Commit;
-  /**
-   * Commits the writes that are stored in the values at these keys, in the format of packed.ts. They need not be read and sent here
-   * again.
-   */
-  commitStored(keys: readonly Uint8Array[]): Commit;
+  /** Commits writes that are stored in the engine, so that they need not be read and sent here again. */
+  commitStored(stored: StoredWrites): Commit;
   /** For how long the commit that has just become durable has waited for the disk, in milliseconds. */
   readonly syncMs: number;
   /**
@@ -167,6 +164,13 @@ export function damageText({ file, key, reason }: EngineDamage): string {
 export interface Write {
   readonly key: Uint8Array;
   readonly value: Uint8Array | undefined;
+}
+
+/** The bytes `from` to `to` of the joined values at `keys`. They are whole writes in the format of packed.ts. */
+export interface StoredWrites {
+  readonly keys: readonly Uint8Array[];
+  readonly from: number;
+  readonly to: number;
 }
 
 export interface Commit {

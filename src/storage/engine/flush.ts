@@ -3,7 +3,21 @@ import { InvariantError } from '../../base/invariant/index.ts';
 import type { Pace } from '../../base/ports/index.ts';
 import type { DiskSpeed } from './disk-speed.ts';
 import type { Engine, WantedRange, Write } from './engine.ts';
-import { pack, packedBytes, unpacked } from './packed.ts';
+import {
+  partsFrom,
+  pieceCount,
+  pieceKeys,
+  type Size,
+  SLICE_WRITES,
+  type Slice,
+  slicesOf,
+  splitIntoPieces,
+  storedWrites,
+  sumOf,
+  totalOf,
+  USUAL_WRITES,
+} from './flush-pieces.ts';
+import { unpacked } from './packed.ts';
 import {
   decodeMarker,
   encodeMarker,
@@ -14,13 +28,6 @@ import {
   type StateRecord,
 } from './space.ts';
 
-/** The number of writes in a usual commit. Each write may change another page, and writes to the log wait while these are written. */
-const USUAL_WRITES = 256;
-/**
- * The maximum number of writes in one part on a slow disk, and so in the smallest commit. A volume of 3,000 requests a second takes 14 ms for
- * it. Such parts fill their pieces badly, so that a fast disk gets parts of the size of a usual commit.
- */
-const SLOW_PART_WRITES = 32;
 /**
  * An urgent flush writes as much as this many usual commits at once. Each commit takes some turns of the event loop, in which a busy node
  * applies megabytes.
@@ -31,20 +38,9 @@ const URGENT_SIZE = 16;
  * memory of its largest commit for ever.
  */
 const APPLIED_SIZE_MAX = 4;
-/**
- * The size of one stored piece, in bytes. Such a value fits into one page of LMDB (8 KiB). A longer one needs adjacent pages. After
- * large deletions, LMDB would search all free pages for them.
- */
-const PIECE_BYTES = 8128;
 const FETCHED_RANGES_MAX = 256;
 
 type Host = { readonly engine: Engine; readonly budget: { readonly speed: DiskSpeed } };
-
-/** The writes that are packed together. A commit takes whole parts. */
-interface Part {
-  readonly writes: number;
-  readonly bytes: number;
-}
 
 /**
  * Flushes a large memtable in many small commits at a limited pace, so that processors and disk are free for other work. Like a
@@ -55,7 +51,7 @@ interface Part {
  *
  * 1. It stores all writes in the engine as pieces, which have no effect yet.
  * 2. It stores a commit marker.
- * 3. It applies the pieces part by part. Meanwhile, readers find the data in the memtable.
+ * 3. It applies them, some slices at a time. Meanwhile, readers find the data in the memtable.
  * 4. The last commit has the new applied index, and deletes the pieces and the marker.
  *
  * On a slow disk, the commits are smaller still. They grow as the flush falls behind, which gives it a larger share of the disk than the
@@ -71,8 +67,8 @@ export class PartedFlush {
   readonly #urgency: () => number;
   /** The number of pieces in the engine, of this flush or of one that failed. */
   #pieces: number;
-  /** The parts that are staged. */
-  #parts: Part[] = [];
+  /** The slices of the parts that are staged. */
+  #slices: Slice[] = [];
   #committed: StateRecord | undefined;
 
   /** `urgency` is from 0 to 1. Only a slow disk knows the degrees between. */
@@ -103,9 +99,8 @@ export class PartedFlush {
       if (pieces.length < count)
         throw new InvariantError(`replica ${this.#replica}: a committed flush lacks a piece`);
       const part = concatBytes(pieces);
-      const writes = [...unpacked(part)];
-      this.#parts.push({ writes: writes.length, bytes: part.length });
-      yield* writes;
+      this.#slices.push(...slicesOf(part, first));
+      yield* unpacked(part);
       first += count;
     }
     this.#committed = record;
@@ -117,17 +112,14 @@ export class PartedFlush {
    */
   async run(record: StateRecord, writes: Iterable<Write>, pace: Pace): Promise<void> {
     if (this.#committed !== record) await this.#stage(record, writes, pace);
-    let first = 0;
-    const apply = async (parts: readonly Part[]) => {
-      const from = first;
-      first += sumOf(parts.map(({ bytes }) => pieceCount(bytes)));
-      await this.#engine.commitStored(pieceKeys(this.#replica, from, first)).durable;
-      const total = totalOf(parts);
+    const apply = async (slices: readonly Slice[]) => {
+      await this.#engine.commitStored(storedWrites(this.#replica, slices)).durable;
+      const total = totalOf(slices);
       this.#speed.count(total.writes, total.bytes, this.#engine.syncMs);
     };
-    for (const parts of this.#inCommits(this.#parts, () => this.#size)) {
-      await Promise.all(this.#inCommits(parts, () => APPLIED_SIZE_MAX).map(apply));
-      await pace(totalOf(parts).bytes);
+    for (const slices of this.#inCommits(this.#slices, () => this.#size)) {
+      await Promise.all(this.#inCommits(slices, () => APPLIED_SIZE_MAX).map(apply));
+      await pace(totalOf(slices).bytes);
     }
     const state = recordWrite(this.#replica, record);
     await this.#engine.commit([state, ...this.removal()]).durable;
@@ -153,17 +145,17 @@ export class PartedFlush {
     const urgency = this.#urgency();
     if (urgency === 1) return URGENT_SIZE;
     if (!this.#speed.isSlow) return 1;
-    const smallest = SLOW_PART_WRITES / USUAL_WRITES;
+    const smallest = SLICE_WRITES / USUAL_WRITES;
     // The square lets memtables grow before clients are slowed down.
     return smallest * (APPLIED_SIZE_MAX / smallest) ** (urgency ** 2);
   }
 
   /**
-   * Groups the parts so that each group comes as near to the size as it can. A size below 1 reduces the writes, but not the bytes. A part that
-   * is more than half full counts as a full one, so that an urgent commit has as many of the largest items as it has parts.
+   * Groups parts or slices so that each group comes as near to the size as it can. A size below 1 reduces the writes, but not the bytes. More
+   * than half the bytes of a part count as a full one, so that an urgent commit has as many of the largest items as it has parts.
    */
-  *#inCommits<T extends Part>(parts: Iterable<T>, size: () => number): Generator<T[]> {
-    const share = ({ bytes }: Part) => (2 * bytes > this.#partBytes ? 1 : bytes / this.#partBytes);
+  *#inCommits<T extends Size>(parts: Iterable<T>, size: () => number): Generator<T[]> {
+    const share = ({ bytes }: Size) => (2 * bytes > this.#partBytes ? 1 : bytes / this.#partBytes);
     const some: T[] = [];
     for (const part of parts) {
       some.push(part);
@@ -175,16 +167,20 @@ export class PartedFlush {
   }
 
   async #stage(record: StateRecord, writes: Iterable<Write>, pace: Pace): Promise<void> {
-    const staged: Part[] = [];
+    const slices: Slice[] = [];
+    const counts: number[] = [];
     let first = 0;
     // Pieces fill their pages, so that a part changes only as many pages as it has pieces.
-    const writesMax = () => (this.#speed.isSlow ? SLOW_PART_WRITES : USUAL_WRITES);
-    const packed = partsFrom(writes, this.#partBytes, writesMax).map(({ content, writes }) => {
-      staged.push({ writes, bytes: content.length });
+    const packed = partsFrom(writes, this.#partBytes).map((content) => {
       return { content, writes: pieceCount(content.length), bytes: content.length };
     });
     for (const parts of this.#inCommits(packed, () => this.#size)) {
-      const values = parts.flatMap(({ content }) => splitIntoPieces(content));
+      const values: Uint8Array[] = [];
+      for (const { content, writes } of parts) {
+        slices.push(...slicesOf(content, first + values.length));
+        counts.push(writes);
+        values.push(...splitIntoPieces(content));
+      }
       const end = first + values.length;
       const pieces = pieceKeys(this.#replica, first, end).map((key, i) => ({
         key,
@@ -195,10 +191,10 @@ export class PartedFlush {
       await pace(totalOf(parts).bytes);
       first = end;
     }
-    const value = encodeMarker({ record, parts: staged.map(({ bytes }) => pieceCount(bytes)) });
+    const value = encodeMarker({ record, parts: counts });
     await this.#engine.commit([{ key: flushMarkerKey(this.#replica), value }]).durable;
     this.#speed.count(1, 0, this.#engine.syncMs);
-    this.#parts = staged;
+    this.#slices = slices;
     this.#committed = record;
   }
 }
@@ -228,53 +224,7 @@ export function committedPieces(engine: Engine, replica: number): WantedRange[] 
   });
 }
 
-function totalOf(parts: readonly Part[]): Part {
-  const writes = sumOf(parts.map((part) => part.writes));
-  return { writes, bytes: sumOf(parts.map((part) => part.bytes)) };
-}
-
-function pieceCount(bytes: number): number {
-  return Math.ceil(bytes / PIECE_BYTES);
-}
-
-function splitIntoPieces(part: Uint8Array): Uint8Array[] {
-  return Array.from({ length: pieceCount(part.length) }, (_, i) =>
-    part.subarray(i * PIECE_BYTES, (i + 1) * PIECE_BYTES),
-  );
-}
-
-function sumOf(numbers: readonly number[]): number {
-  return numbers.reduce((sum, number) => sum + number, 0);
-}
-
-function pieceKeys(replica: number, first: number, end: number): Uint8Array[] {
-  return Array.from({ length: end - first }, (_, i) => flushPieceKey(replica, first + i));
-}
-
 function withoutPieces(replica: number, pieces: number): Write[] {
   const keys = [...pieceKeys(replica, 0, pieces), flushMarkerKey(replica)];
   return keys.map((key) => ({ key, value: undefined }));
-}
-
-function* partsFrom(writes: Iterable<Write>, partBytes: number, writesMax: () => number) {
-  let part = new Uint8Array(partBytes);
-  let view = new DataView(part.buffer);
-  let at = 0;
-  let count = 0;
-  for (const write of writes) {
-    const length = packedBytes(write);
-    if (at > 0 && (at + length > part.length || count >= writesMax())) {
-      yield { content: part.slice(0, at), writes: count };
-      at = 0;
-      count = 0;
-    }
-    if (length > part.length) {
-      part = new Uint8Array(length);
-      view = new DataView(part.buffer);
-    }
-    pack(part, view, at, write);
-    at += length;
-    count++;
-  }
-  if (at > 0) yield { content: part.slice(0, at), writes: count };
 }

@@ -55,6 +55,7 @@ export {
   type ReplacedReader,
   type ScrubStatus,
   type StateRange,
+  type StoredWrites,
   type Wanted,
   type WantedRange,
   type Write,

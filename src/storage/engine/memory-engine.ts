@@ -15,6 +15,7 @@ import {
   type Range,
   type Reader,
   type ReplacedReader,
+  type StoredWrites,
   type Wanted,
   type WantedRange,
   type Write,
@@ -207,10 +208,10 @@ export class MemoryEngine implements Engine {
     return this.#commit(() => commits);
   }
 
-  commitStored(keys: readonly Uint8Array[]): Commit {
+  commitStored({ keys, from, to }: StoredWrites): Commit {
     this.#check();
     return this.#commit(() =>
-      copyWrites(unpacked(concatBytes(keys.map((key) => this.#stored(key))))),
+      copyWrites(unpacked(concatBytes(keys.map((key) => this.#stored(key))).subarray(from, to))),
     );
   }
 

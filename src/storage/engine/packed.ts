@@ -24,6 +24,18 @@ export function pack(target: Uint8Array, view: DataView, at: number, { key, valu
   if (value) target.set(value, at + PACKED_HEADER_BYTES + key.length);
 }
 
+/** Returns the position after each write. */
+export function packedEnds(bytes: Uint8Array): number[] {
+  const view = dataViewOf(bytes);
+  const ends: number[] = [];
+  for (let at = 0; at < bytes.length; ends.push(at)) {
+    const length = view.getUint32(at + 2, true);
+    const valueBytes = length === PACKED_DELETE ? 0 : length + PACKED_ROOM_BYTES;
+    at += PACKED_HEADER_BYTES + view.getUint16(at, true) + valueBytes;
+  }
+  return ends;
+}
+
 /** Returns the writes. Keys and values are views of `bytes`. */
 export function* unpacked(bytes: Uint8Array): Generator<Write> {
   const view = dataViewOf(bytes);

@@ -204,16 +204,18 @@ export function engineContract(harness: () => EngineHarness): void {
   it('[E1] a commit of what values hold together does what it says, in its turn', async () => {
     const engine = await start();
     const writes = [put('a', 'new'), del('b'), put('c', ''), put('d', 'x'.repeat(3000))];
-    const packed = packedWrites(...writes);
+    const [before, after] = [put('e', 'before'), put('f', 'after')];
+    const packed = packedWrites(before, ...writes, after);
+    const [from, to] = [packedWrites(before).length, packed.length - packedWrites(after).length];
     await engine.commit([put('a', 'old'), put('b', 'old')]).durable;
     // The writes are in two pieces, and the first one ends in the middle of a write.
-    const [first, second] = [packed.subarray(0, 9), packed.subarray(9)];
+    const [first, second] = [packed.subarray(0, from + 9), packed.subarray(from + 9)];
     const pieces = [bytes('stored1'), bytes('stored2')] as const;
     const stored = engine.commit([
       { key: pieces[0], value: first },
       { key: pieces[1], value: second },
     ]);
-    const { durable } = engine.commitStored(pieces);
+    const { durable } = engine.commitStored({ keys: pieces, from, to });
     const last = engine.commit([put('d', 'last'), del('stored1'), del('stored2')]);
     await Promise.all([stored.durable, durable, last.durable]);
     expect(engine.syncMs).toBeGreaterThanOrEqual(0);

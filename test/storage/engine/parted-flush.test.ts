@@ -22,7 +22,7 @@ function flushOn(disk: { msPerWrite: number }, urgency: number) {
   const counts = vi.spyOn(speed, 'count');
   const open = () => new PartedFlush({ engine, budget: { speed } }, 1, 256 * 1024, () => urgency);
   const sizes = () => counts.mock.calls.slice(1).map(([writes]) => writes);
-  return { engine, flush: open(), open, sizes, counts };
+  return { engine, flush: open(), open, sizes };
 }
 
 test('[E1] an urgent flush keeps its commits small, and has several in flight', async () => {
@@ -39,23 +39,19 @@ test('[E1] an urgent flush keeps its commits small, and has several in flight', 
   expect(writes.map(({ key }) => engine.get(key))).toEqual(writes.map(({ value }) => value));
 });
 
-test('[E1] commits shrink with the flush after the disk has turned slow, and grow as soon as it turns fast', async () => {
+test('[E1] the commits of a flush shrink when the disk turns slow, and grow when it turns fast', async () => {
   const disk = { msPerWrite: 1 / 3 };
-  const { flush, sizes, counts } = flushOn(disk, 0);
-  await flush.run(RECORD, writesOf(3 * 256), AT_ONCE);
-  expect(sizes()).toEqual([256, 256, 256]);
-  counts.mockClear();
-  await flush.run(RECORD, writesOf(6 * 256), async () => {
-    if (sizes().length === 8) disk.msPerWrite = 0;
+  const { flush, sizes } = flushOn(disk, 0);
+  await flush.run(RECORD, writesOf(9 * 256), async () => {
+    if (sizes().length === 3 + 8) disk.msPerWrite = 0;
   });
-  expect(sizes()).toEqual([...Array(32).fill(32), 256, 256]);
+  expect(sizes()).toEqual([256, 256, 256, ...Array(32).fill(32), 256, 256]);
 });
 
 test('[E1] on a slow disk, commits grow with the urgency', async () => {
   const sizeAt = async (urgency: number) => {
     const { flush, sizes } = flushOn({ msPerWrite: 1 }, urgency);
-    // The first flush finds out that the disk is slow.
-    for (const _ of [1, 2]) await flush.run(RECORD, writesOf(8_192), AT_ONCE);
+    await flush.run(RECORD, writesOf(8_192), AT_ONCE);
     return sizes().at(-2);
   };
   expect(await Promise.all([0, 0.5, 0.75, 1].map(sizeAt))).toEqual([32, 64, 224, 1024]);
