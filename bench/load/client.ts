@@ -11,6 +11,8 @@ const BACKOFF_MS = 100;
 const ATTEMPTS_MAX = 600;
 /** A node lets a request wait for half as long, so that one which takes this long is lost. */
 const TIMEOUT_MS = 60_000;
+/** A node closes a connection that was idle for a minute, and a request that is sent at this moment is lost. */
+const IDLE_MS_MAX = 30_000;
 
 export interface Outcome {
   /** {@link OK}, the name of the API's error, or what happened to the connection. */
@@ -23,7 +25,7 @@ export interface Outcome {
 export class Client {
   readonly #ports: readonly number[];
   readonly #access: Access;
-  readonly #idle = new Map<number, Wire[]>();
+  readonly #idle = new Map<number, { readonly wire: Wire; readonly since: number }[]>();
   #requests = 0;
   /** The number of attempts that were throttled and repeated. */
   throttled = 0;
@@ -116,25 +118,25 @@ export class Client {
   }
 
   close(): void {
-    for (const wire of [...this.#idle.values()].flat()) wire.close();
+    for (const { wire } of [...this.#idle.values()].flat()) wire.close();
     this.#idle.clear();
   }
 
-  /** A node closes a connection that was idle for a minute. */
+  /** The node may have restarted since the connection was last used. */
   #insist(port: number, request: Buffer): Promise<Reply> {
     return this.#exchange(port, request).catch(() => this.#exchange(port, request));
   }
 
   async #exchange(port: number, request: Buffer): Promise<Reply> {
     const { ca } = this.#access;
-    if (this.#idle.get(port)?.[0]?.ca !== ca)
-      for (const old of this.#idle.get(port)?.splice(0) ?? []) old.close();
-    const idle = this.#idle.get(port) ?? [];
-    this.#idle.set(port, idle);
-    const wire = idle.pop() ?? new Wire(port, ca);
+    const idle = this.#idle.getOrInsertComputed(port, () => []);
+    const last = idle.at(-1);
+    if (last && (last.wire.ca !== ca || performance.now() - last.since > IDLE_MS_MAX))
+      for (const { wire } of idle.splice(0)) wire.close();
+    const wire = idle.pop()?.wire ?? new Wire(port, ca);
     const timer = setTimeout(() => wire.close(new Error('timeout')), TIMEOUT_MS);
     const reply = await wire.request(request).finally(() => clearTimeout(timer));
-    idle.push(wire);
+    idle.push({ wire, since: performance.now() });
     return reply;
   }
 }

@@ -27,6 +27,8 @@ const DEFAULTS = {
   compare: '',
   ...PUBLISH,
   ...SERVERS,
+  // A real disk below the model would add stalls of its own.
+  data: '/dev/shm',
 };
 type VolumeRun = RunOf<typeof DEFAULTS>;
 
@@ -81,7 +83,7 @@ async function measureBuild(run: VolumeRun, build: Build) {
   });
   await client.fill(TABLE, keys, 8, itemAt);
 
-  let failed = 0;
+  const failures: string[] = [];
   async function measure(load: (put: (dueAt: number) => Promise<void>) => Promise<unknown>) {
     const latencies: number[] = [];
     const [before, began] = [device.served, performance.now()];
@@ -94,7 +96,7 @@ async function measureBuild(run: VolumeRun, build: Build) {
       const { kind } = await client.attempt(ports[0] ?? 0, 'PutItem', body);
       if (kind === OK) latencies.push(performance.now() - dueAt);
       else if (kind === THROTTLED) throttled++;
-      else failed++;
+      else failures.push(kind);
     });
     clearInterval(sampler);
     const [after, puts] = [device.served, latencies.length];
@@ -125,6 +127,7 @@ async function measureBuild(run: VolumeRun, build: Build) {
     closedLoop(connections, 1000 * seconds, () => put(performance.now()).then(() => 1)),
   );
   await cluster.kill(...cluster.nodes);
-  run.checks.equal(`${build.name}: puts that failed`, failed, 0);
+  for (const kind of new Set(failures)) console.log(`a put has failed: ${kind}`);
+  run.checks.equal(`${build.name}: puts that failed`, failures.length, 0);
   return { unlimited, limited, saturated };
 }
