@@ -8,7 +8,7 @@ export const USUAL_WRITES = 256;
 export const SLICE_WRITES = 32;
 /**
  * The size of one stored piece, in bytes. Such a value fits into one page of LMDB (8 KiB). A longer one needs adjacent pages. After
- * large deletions, LMDB would search all free pages for them.
+ * large deletions, LMDB would search all free pages for them. It is part of the stored format, since a resumed flush finds its slices by it.
  */
 const PIECE_BYTES = 8128;
 
