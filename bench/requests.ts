@@ -3,7 +3,15 @@ import { ETCD, GO, MONGOD } from './harness/needs.ts';
 import { counts, namesOf, type Options, someOf } from './harness/options.ts';
 import { refuse } from './harness/processes.ts';
 import { meanRatio } from './harness/ratios.ts';
-import { BUILDS, PUBLISH, type Run, SERVERS, STARTS, TURNS } from './harness/run.ts';
+import {
+  BUILDS,
+  PUBLISH,
+  type Run,
+  SECOND_WARM_UP,
+  SERVERS,
+  STARTS,
+  TURNS,
+} from './harness/run.ts';
 import type { RunOf, Scenario } from './harness/scenario.ts';
 import { OPEN_LOOP, RIVAL_TURN_MS, TURN_MS } from './harness/turns.ts';
 import { type Action, isYcsb, type Load, roundUp, titleOf, WORKS, YCSB } from './harness/work.ts';
@@ -14,9 +22,6 @@ import { startFlotilla } from './systems/flotilla.ts';
 import { startMongoDb } from './systems/mongodb.ts';
 import { fillAll, printIdleCosts, tuneAll } from './systems/preparation.ts';
 import type { System } from './systems/system.ts';
-
-/** The share of `--warm-up` that is repeated for each load. */
-const SECOND_WARM_UP = 1 / 4;
 
 const DEFAULTS = {
   vs: someOf(['etcd', 'mongodb'], []),
@@ -104,8 +109,8 @@ async function compare(
 ): Promise<void> {
   await tuneAll(systems, load);
   await using players = await connectEach(systems, (one) => one.connect(load));
-  // The builds have been idle while a rival was tuned, and their first round would show that.
-  if (systems.some(({ tune }) => tune)) await run.warmUp(players, SECOND_WARM_UP);
+  // A rival has had no warm-up, and the builds have been idle while it was tuned.
+  if (turnMs === RIVAL_TURN_MS) await run.warmUp(players, SECOND_WARM_UP);
   const samples = await run.inTurns(titleOf(load), players, load.rate ? OPEN_LOOP : { turnMs });
   for (const [rival, action, connections, must, aim] of load.rate ? [] : TARGETS) {
     const theirs = samples[systems.findIndex(({ name }) => name === rival)];

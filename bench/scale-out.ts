@@ -88,6 +88,7 @@ async function play(run: RunOf<typeof DEFAULTS>): Promise<void> {
 
   const rates = new Map<string, readonly number[]>();
   let lastLoaded: Cluster | undefined;
+  let failed = 0;
   for (const action of options.actions) {
     const taking = subjects.filter(({ only = action }) => only === action);
     for (const { system, nodes } of taking)
@@ -102,6 +103,7 @@ async function play(run: RunOf<typeof DEFAULTS>): Promise<void> {
       rates.set(`${action} ${name} ${nodes}`, rounds[i] ?? []);
     printLevel(action, rounds);
   }
+  run.checks.equal('requests that failed', failed, 0);
   judge();
 
   async function startNodes(nodes: number): Promise<Subject[]> {
@@ -148,6 +150,7 @@ async function play(run: RunOf<typeof DEFAULTS>): Promise<void> {
     const seconds = (performance.now() - began) / 1000;
     const cores = (processorSeconds(pids) - servers) / seconds;
     const [{ failures }, rate] = [turn, turn.count / turn.seconds];
+    failed += failures.length;
     if (failures.length > 0)
       console.log(`${subject.system.name}: ${failures.length} errors, such as ${failures[0]}`);
     return {

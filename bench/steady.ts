@@ -1,7 +1,7 @@
 import { fillIndexedTables } from './harness/indexed-tables.ts';
 import { ETCD, GO } from './harness/needs.ts';
 import { counts, namesOf, someOf } from './harness/options.ts';
-import { BUILDS, PUBLISH, SERVERS, TURNS } from './harness/run.ts';
+import { BUILDS, PUBLISH, type Run, SECOND_WARM_UP, SERVERS, TURNS } from './harness/run.ts';
 import type { RunOf, Scenario } from './harness/scenario.ts';
 import { OPEN_LOOP, RIVAL_TURN_MS, TURN_MS } from './harness/turns.ts';
 import { connectionsText, type Load, roundUp } from './harness/work.ts';
@@ -67,17 +67,15 @@ async function play(run: RunOf<typeof DEFAULTS>): Promise<void> {
     subjects.transaction.push(new DynamoDbSystem(build.name, inPairs, system.ports, nodes));
   }
 
-  // V8 compiles code after a number of calls, which would take many minutes at the rates of the rounds.
-  {
-    const ours = rows.flatMap((row) => subjects[row]);
-    await using players = await connectEach(ours, (one) => one.connect(WARM_UP));
-    await run.warmUp(players);
-  }
   if (hasEtcd) {
     const etcd = await startEtcd(settings, run.firstPort());
     await fillAll([etcd]);
     subjects.put.push(etcd);
   }
+  await warmUp(
+    run,
+    rows.flatMap((row) => subjects[row]),
+  );
 
   const loads: Load[] = [
     ...rates.map((rate) => ({ rate, connections: roundUp(STALL_SECONDS * rate) })),
@@ -88,8 +86,16 @@ async function play(run: RunOf<typeof DEFAULTS>): Promise<void> {
     for (const row of rows) {
       const turnMs = hasEtcd && row === 'put' ? RIVAL_TURN_MS : TURN_MS;
       await tuneAll(subjects[row], load);
+      // The builds have been idle while etcd was tuned.
+      if (hasEtcd && row === 'put') await warmUp(run, subjects[row], SECOND_WARM_UP);
       await using players = await connectEach(subjects[row], (one) => one.connect(load));
       await run.inTurns(`${TITLES[row]}, ${pace}`, players, load.rate ? OPEN_LOOP : { turnMs });
     }
   }
+}
+
+/** V8 compiles code after a number of calls, which would take many minutes at the rates of the rounds. */
+async function warmUp(run: Run, systems: readonly System[], share?: number): Promise<void> {
+  await using players = await connectEach(systems, (one) => one.connect(WARM_UP));
+  await run.warmUp(players, share);
 }

@@ -84,9 +84,10 @@ export async function playRound(
 
   for (let left = Math.max(1, Math.round((1000 * seconds) / turnMs)); left > 0; left--) {
     for (const { player, score } of shuffled(seats, machine)) {
-      if (leadMs) await player.takeTurn(leadMs);
+      const lead = leadMs ? await player.takeTurn(leadMs) : undefined;
       const beganAt = chargeLastTurn(player);
-      score.turns.push(await player.takeTurn(turnMs));
+      const turn = await player.takeTurn(turnMs);
+      score.turns.push({ ...turn, failures: [...(lead?.failures ?? []), ...turn.failures] });
       const endedAt = machine.processorSeconds(player.pids);
       score.during += endedAt - beganAt;
       if (!leadMs) lastTurns.set(serversOf(player), { score, endedAt });

@@ -1,6 +1,6 @@
 /** The marked parts of docs/benchmarks.md and bench/README.md that the results of one run become. */
 import { ratioWithSpread, tableOf, withSpread } from '../harness/comparison.ts';
-import { median } from '../harness/ratios.ts';
+import { meanRatio, median } from '../harness/ratios.ts';
 import { figure, table } from '../harness/tables.ts';
 import { type Published, RATE, roundsOf, titlesOf } from './report.ts';
 import { SCALING_CHART, scaleOutTableOf } from './scale-out.ts';
@@ -18,7 +18,7 @@ const shown =
       : '';
 
 const against = (rival: string): Column => [
-  `÷ ${rival}`,
+  `rate ÷ ${rival}`,
   (of) => ratioWithSpread(of(RATE), of(RATE, rival)),
 ];
 
@@ -28,6 +28,7 @@ const REQUESTS: readonly Column[] = [
   ['p99', shown('p99 ms', 2, { suffix: ' ms' })],
   ['processor time', shown('µs', 3, { suffix: ' µs' })],
   against('etcd'),
+  ['processor time ÷ etcd', (of) => figure(meanRatio(of('µs'), of('µs', 'etcd')), 2)],
 ];
 const LATENCY_AND_TIME = ['µs', 'p50 ms', 'p99 ms'];
 const COSTS = ['seconds', 'µs an item', 'bytes written for an item'];

@@ -59,6 +59,7 @@ async function play(run: VolumeRun): Promise<void> {
   if (!own) return;
   const ratio = own.limited['p99 ms'] / own.unlimited['p99 ms'];
   run.targets.atMost('p99 ÷ that without a limit', ratio, P99_RATIO_MAX, '', 1);
+  run.targets.atMost(`throttled at ${rate} a second`, own.limited.throttled, 0);
   run.targets.atLeast('puts a second', own.saturated['a second'], run.options.requests);
 }
 

@@ -3,6 +3,7 @@ import { dirname, join } from 'node:path';
 import { expect, test } from 'vitest';
 import { tableOfSuite } from '../../bench/harness/command.ts';
 import { parseOptions } from '../../bench/harness/options.ts';
+import { MACHINE } from '../../bench/harness/run.ts';
 import { isCurrent, PARTS } from '../../bench/report/command.ts';
 import { filesOf, readReport } from '../../bench/report/publish.ts';
 import { SOAK } from '../../bench/soak/suite.ts';
@@ -47,11 +48,11 @@ test('every scenario has a tiny size, and takes the arguments of that size and o
   }
 });
 
-test('a report measures a part again if its command, Node.js or the source has changed', () => {
+test('a report measures a part again if its command, the machine, Node.js or the source has changed', () => {
   const stored = {
     command: 'npm run bench -- steady --rounds 3',
     commit: 'present',
-    machine: '',
+    machine: MACHINE,
     versions: { 'Node.js': process.versions.node },
     rows: [],
   };
@@ -60,6 +61,7 @@ test('a report measures a part again if its command, Node.js or the source has c
   expect(isKept({})).toBe(true);
   expect(isKept({ command: 'npm run bench -- steady' })).toBe(false);
   expect(isKept({ versions: { 'Node.js': '20.20.2' } })).toBe(false);
+  expect(isKept({ machine: '64 cores' })).toBe(false);
   expect(isKept({ commit: 'earlier' })).toBe(false);
   expect(isCurrent('bench steady', undefined)).toBe(false);
 });
