@@ -3,7 +3,7 @@ import {
   bytesWrittenBy,
   bytesWrittenByChildren,
   childrenSeconds,
-  processorSeconds,
+  familySeconds,
 } from '../harness/proc.ts';
 import type { Subject } from '../harness/rounds.ts';
 
@@ -11,11 +11,11 @@ export const MICROSECONDS = 'µs an item';
 export const BYTES = 'bytes written for an item';
 
 /**
- * Begins to count what the servers use, and returns a function that gives their costs for each item until then. Every child of this
+ * Begins to count what the servers and their workers use, and returns a function that gives their costs for each item until then. Every child of this
  * process that ends meanwhile counts, too: a tool, or a server with what it does while it stops.
  */
 export function countCosts(servers: Pick<Subject, 'pids'>, items: number): () => Sample {
-  const seconds = () => processorSeconds(servers.pids) + childrenSeconds();
+  const seconds = () => familySeconds(servers.pids) + childrenSeconds();
   const bytes = () =>
     servers.pids.reduce((sum, pid) => sum + bytesWrittenBy(pid), bytesWrittenByChildren());
   const before = { seconds: seconds(), bytes: bytes() };
