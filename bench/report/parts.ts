@@ -31,7 +31,6 @@ const REQUESTS: readonly Column[] = [
   ['processor time ÷ etcd', (of) => figure(meanRatio(of('µs'), of('µs', 'etcd')), 2)],
 ];
 const LATENCY_AND_TIME = ['µs', 'p50 ms', 'p99 ms'];
-const COSTS = ['seconds', 'µs an item', 'bytes written for an item'];
 const ROUTES = {
   direct: 'a client of the other two nodes',
   client: '`flotilla/client`',
@@ -58,7 +57,8 @@ const TABLES: Readonly<Record<string, (published: Published) => string>> = {
     Object.entries(ROUTES).map(([route, heading]) => [heading, waitsAt(route)]),
   ),
   large: byTitle('step', [
-    ...COSTS.map((unit): Column => [unit, shown(unit, 2)]),
+    ['seconds', shown('seconds', 2)],
+    ['bytes written to the disk for an item', shown('of the device', 2)],
     [
       'slowest request of the client',
       shown('worst latency, ms', 2, { suffix: ' s', divisor: 1000 }),
