@@ -17,7 +17,7 @@ import {
   MAX_KEY_BYTES,
   type Range,
   type ScrubStatus,
-  type StoredWrites,
+  type Span,
   type Wanted,
   type WantedRange,
   type Write,
@@ -211,12 +211,12 @@ export class LmdbEngine implements Engine {
     return this.#inOrder(() => this.#pack(writes));
   }
 
-  commitStored(stored: StoredWrites): Commit {
+  commitStored(keys: readonly Uint8Array[], span?: Span): Commit {
     return this.#inOrder(async () => {
       await this.#checkRoom();
       if (this.#failure) throw this.#failure;
       const durable = this.#answer();
-      this.#thread.send({ kind: 'stored', stored, inFragments: this.#needsFragments() }, []);
+      this.#thread.send({ kind: 'stored', keys, span, inFragments: this.#needsFragments() }, []);
       return { durable };
     });
   }

@@ -74,7 +74,8 @@ class Writer {
     if (order.kind === 'part') {
       postAnswer(this.#commit(order));
     } else if (order.kind === 'stored') {
-      postAnswer(this.#transaction(() => database.writeStored(order.stored, order.inFragments)));
+      const { keys, span, inFragments } = order;
+      postAnswer(this.#transaction(() => database.writeStored(keys, span, inFragments)));
     } else if (order.kind === 'delete') {
       postAnswer(orFailed(() => ({ kind: 'deleted', deleted: database.deleteFirst(order.range) })));
     } else if (order.kind === 'scrub') {

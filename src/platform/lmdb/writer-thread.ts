@@ -1,6 +1,6 @@
 import { createRequire } from 'node:module';
 import { Worker } from 'node:worker_threads';
-import type { CopyStep, Deleted, StoredWrites, WantedRange } from '../../storage/engine/index.ts';
+import type { CopyStep, Deleted, Span, WantedRange } from '../../storage/engine/index.ts';
 import { programText } from '../programs/index.ts';
 import type { WatchdogData } from '../watchdog/index.ts';
 import type { ScrubStep } from './scrubber.ts';
@@ -20,7 +20,12 @@ export interface Part {
  */
 export type WriterRequest =
   | Part
-  | { readonly kind: 'stored'; readonly stored: StoredWrites; readonly inFragments: boolean }
+  | {
+      readonly kind: 'stored';
+      readonly keys: readonly Uint8Array[];
+      readonly span: Span | undefined;
+      readonly inFragments: boolean;
+    }
   | { readonly kind: 'delete'; readonly range: WantedRange }
   | { readonly kind: 'scrub'; readonly from: Uint8Array; readonly bytesMax: number }
   | CopyRequest

@@ -14,7 +14,7 @@ import {
   PACKED_DELETE,
   PACKED_HEADER_BYTES,
   PACKED_ROOM_BYTES,
-  type StoredWrites,
+  type Span,
   type WantedRange,
 } from '../../storage/engine/index.ts';
 import { checksum } from './checksum.ts';
@@ -129,10 +129,11 @@ export class WrittenDatabase {
     return deleted;
   }
 
-  writeStored({ keys, from, to }: StoredWrites, inFragments = false): void {
+  /** See `Engine.commitStored`. */
+  writeStored(keys: readonly Uint8Array[], span?: Span, inFragments = false): void {
     this.#stored.reset();
     for (const key of keys) this.#stored.raw(this.#storedPiece(key));
-    this.writeChunk(this.#stored.view().subarray(from, to), inFragments);
+    this.writeChunk(this.#stored.view().subarray(span?.from, span?.to), inFragments);
   }
 
   /** `inFragments`: long values are stored in fragments. */

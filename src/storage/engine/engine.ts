@@ -64,8 +64,11 @@ export interface Engine extends Reader {
    * buffer.
    */
   commit(writes: Iterable<Write>): Commit;
-  /** Commits writes that are stored in the engine, so that they need not be read and sent here again. */
-  commitStored(stored: StoredWrites): Commit;
+  /**
+   * Commits the writes that are stored in the values at these keys, in the format of packed.ts, or only those in `span`. They need not be
+   * read and sent here again.
+   */
+  commitStored(keys: readonly Uint8Array[], span?: Span): Commit;
   /** For how long the commit that has just become durable has waited for the disk, in milliseconds. */
   readonly syncMs: number;
   /**
@@ -166,9 +169,8 @@ export interface Write {
   readonly value: Uint8Array | undefined;
 }
 
-/** The bytes `from` to `to` of the joined values at `keys`. They are whole writes in the format of packed.ts. */
-export interface StoredWrites {
-  readonly keys: readonly Uint8Array[];
+/** Some whole writes within joined values, by the positions of their bytes. */
+export interface Span {
   readonly from: number;
   readonly to: number;
 }

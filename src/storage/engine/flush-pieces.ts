@@ -1,4 +1,4 @@
-import type { StoredWrites, Write } from './engine.ts';
+import type { Span, Write } from './engine.ts';
 import { pack, packedBytes, packedEnds } from './packed.ts';
 import { flushPieceKey } from './space.ts';
 
@@ -60,12 +60,15 @@ export function slicesOf(part: Uint8Array, firstPiece: number): Slice[] {
 }
 
 /** Where the writes of these adjacent slices are stored. */
-export function storedWrites(replica: number, slices: readonly Slice[]): StoredWrites {
+export function storedWrites(
+  replica: number,
+  slices: readonly Slice[],
+): { keys: Uint8Array[]; span: Span } {
   const [at, last] = [slices[0]?.at ?? 0, slices.at(-1)];
   const end = last ? pieceCount(last.at + last.bytes) : 0;
   const from = at % PIECE_BYTES;
   const keys = pieceKeys(replica, Math.floor(at / PIECE_BYTES), end);
-  return { keys, from, to: from + totalOf(slices).bytes };
+  return { keys, span: { from, to: from + totalOf(slices).bytes } };
 }
 
 export function totalOf(sizes: readonly Size[]): Size {

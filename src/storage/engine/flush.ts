@@ -113,7 +113,8 @@ export class PartedFlush {
   async run(record: StateRecord, writes: Iterable<Write>, pace: Pace): Promise<void> {
     if (this.#committed !== record) await this.#stage(record, writes, pace);
     const apply = async (slices: readonly Slice[]) => {
-      await this.#engine.commitStored(storedWrites(this.#replica, slices)).durable;
+      const { keys, span } = storedWrites(this.#replica, slices);
+      await this.#engine.commitStored(keys, span).durable;
       const total = totalOf(slices);
       this.#speed.count(total.writes, total.bytes, this.#engine.syncMs);
     };

@@ -15,7 +15,7 @@ import {
   type Range,
   type Reader,
   type ReplacedReader,
-  type StoredWrites,
+  type Span,
   type Wanted,
   type WantedRange,
   type Write,
@@ -208,11 +208,12 @@ export class MemoryEngine implements Engine {
     return this.#commit(() => commits);
   }
 
-  commitStored({ keys, from, to }: StoredWrites): Commit {
+  commitStored(keys: readonly Uint8Array[], span?: Span): Commit {
     this.#check();
-    return this.#commit(() =>
-      copyWrites(unpacked(concatBytes(keys.map((key) => this.#stored(key))).subarray(from, to))),
-    );
+    return this.#commit(() => {
+      const joined = concatBytes(keys.map((key) => this.#stored(key)));
+      return copyWrites(unpacked(joined.subarray(span?.from, span?.to)));
+    });
   }
 
   async deleteFirst(range: WantedRange): Promise<Deleted> {

@@ -105,8 +105,7 @@ test.each(seeds(2))(
           value: packed.subarray(8_000 * i, 8_000 * (i + 1)),
         }));
         await engine.commit(pieces).durable;
-        const keys = pieces.map((piece) => piece.key);
-        await engine.commitStored({ keys, from: 0, to: packed.length }).durable;
+        await engine.commitStored(pieces.map((piece) => piece.key)).durable;
         await engine.commit(pieces.map((piece) => ({ ...piece, value: undefined }))).durable;
       }
       if (value) model.set(toHex(key), digest(value));

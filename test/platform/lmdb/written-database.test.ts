@@ -25,18 +25,17 @@ test('stored commits reuse one buffer, and none repeats the writes of an earlier
     value: packedWrites({ key, value: new Uint8Array(8000) }),
   }));
   const keys = pieces.map(({ key }) => key);
-  const stored = { keys, from: 0, to: Number.POSITIVE_INFINITY };
   const write = (writes: Write[]) =>
     database.transaction(() => database.writeChunk(packedWrites(...writes)));
   write(pieces);
-  database.transaction(() => database.writeStored(stored));
+  database.transaction(() => database.writeStored(keys));
 
   const before = process.memoryUsage().arrayBuffers;
-  database.transaction(() => database.writeStored(stored));
+  database.transaction(() => database.writeStored(keys));
   expect(process.memoryUsage().arrayBuffers - before).toBeLessThan(256 * 1024);
 
   write(items.map((key) => ({ key, value: undefined })));
-  database.transaction(() => database.writeStored({ ...stored, keys: keys.slice(0, 2) }));
+  database.transaction(() => database.writeStored(keys.slice(0, 2)));
   const records = root.openDB(RECORDS);
   expect(items.filter((key) => records.getBinaryFast(key))).toEqual(items.slice(0, 2));
 });

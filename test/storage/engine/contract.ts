@@ -215,7 +215,7 @@ export function engineContract(harness: () => EngineHarness): void {
       { key: pieces[0], value: first },
       { key: pieces[1], value: second },
     ]);
-    const { durable } = engine.commitStored({ keys: pieces, from, to });
+    const { durable } = engine.commitStored(pieces, { from, to });
     const last = engine.commit([put('d', 'last'), del('stored1'), del('stored2')]);
     await Promise.all([stored.durable, durable, last.durable]);
     expect(engine.syncMs).toBeGreaterThanOrEqual(0);

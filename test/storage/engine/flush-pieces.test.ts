@@ -38,9 +38,9 @@ test.each(LENGTHS.map((lengths, seed) => ({ lengths, seed })))(
     const applied: Write[] = [];
     while (slices.length > 0) {
       const some = slices.splice(0, 1 + random.below(4));
-      const { keys, from, to } = storedWrites(1, some);
+      const { keys, span } = storedWrites(1, some);
       const values = keys.map((key) => stored.get(toHex(key)) ?? expect.unreachable());
-      const found = [...unpacked(concatBytes(values).subarray(from, to))];
+      const found = [...unpacked(concatBytes(values).subarray(span.from, span.to))];
       expect(found).toHaveLength(totalOf(some).writes);
       expect(found.length).toBeLessThanOrEqual(some.length * SLICE_WRITES);
       applied.push(...found);

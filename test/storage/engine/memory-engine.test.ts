@@ -37,7 +37,7 @@ describe('the memory engine', () => {
     const { engine, run } = held();
     engine.commit(write('1'));
     await run('visible');
-    const { visible } = engine.commitStored({ keys: [key], from: 0, to: 1 });
+    const { visible } = engine.commitStored([key]);
     engine.damage(key);
     const outcome = visible.then(
       () => 'visible',
