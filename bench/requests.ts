@@ -85,12 +85,11 @@ async function play(run: RunOf<typeof DEFAULTS>): Promise<void> {
     systems.push(await (rival === 'etcd' ? startEtcd : startMongoDb)(settings, run.firstPort()));
   await fillAll(systems);
   await printIdleCosts(systems);
-  const turnMs = rivals.length > 0 ? RIVAL_TURN_MS : TURN_MS;
   for (const action of actions) {
     const loads = connections.map((count) => ({ action, connections: roundUp(count) }));
     await warmUp(run, builds, loads);
     for (const load of loads)
-      await compare(run, systems, { ...load, rate: rate || undefined }, turnMs);
+      await compare(run, systems, { ...load, rate: rate || undefined }, rivals.length > 0);
   }
 }
 
@@ -105,12 +104,13 @@ async function compare(
   run: Run,
   systems: readonly System[],
   load: Load,
-  turnMs: number,
+  hasRivals: boolean,
 ): Promise<void> {
   await tuneAll(systems, load);
   await using players = await connectEach(systems, (one) => one.connect(load));
   // A rival has had no warm-up, and the builds have been idle while it was tuned.
-  if (turnMs === RIVAL_TURN_MS) await run.warmUp(players, SECOND_WARM_UP);
+  if (hasRivals) await run.warmUp(players, SECOND_WARM_UP);
+  const turnMs = hasRivals ? RIVAL_TURN_MS : TURN_MS;
   const samples = await run.inTurns(titleOf(load), players, load.rate ? OPEN_LOOP : { turnMs });
   for (const [rival, action, connections, must, aim] of load.rate ? [] : TARGETS) {
     const theirs = samples[systems.findIndex(({ name }) => name === rival)];

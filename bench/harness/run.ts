@@ -35,12 +35,12 @@ import {
 import { Judges } from './verdicts.ts';
 
 export const TREE = join(import.meta.dirname, '..', '..');
-
-// The options that the harness acts on. A scenario accepts those that it lists, and may give them other defaults.
-export const SERVERS = { data: tmpdir(), port: 9200 };
 export const MACHINE = `${cpus().length} cores (${cpus()[0]?.model.replace(/\((R|TM)\)| Processor/g, '')})`;
 /** The share of `--warm-up` that is repeated before a comparison with a rival. */
 export const SECOND_WARM_UP = 1 / 4;
+
+// The options that the harness acts on. A scenario accepts those that it lists, and may give them other defaults.
+export const SERVERS = { data: tmpdir(), port: 9200 };
 export const TIMING = { seconds: 2, rounds: 5, 'warm-up': 30 };
 /** With the default of `--turn-ms`, the scenario and the latency of its requests decide. */
 export const TURNS = { ...TIMING, seconds: 4, 'turn-ms': 0 };

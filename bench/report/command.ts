@@ -28,7 +28,7 @@ export const PARTS = {
   replicas: 'bench replicas --seconds 2 --rounds 3 --warm-up 40',
 };
 
-/** What changes figures, as pathspecs of Git. */
+/** A change to these files can change the figures. They are given as Git pathspecs. */
 const MEASURED_PATHS = ['src', 'bench', ':!bench/report', ':!bench/README.md'];
 
 const DEFAULTS = { parts: someOf(namesOf(PARTS), []), rewrite: false };
