@@ -12,6 +12,7 @@ import { median } from '../harness/ratios.ts';
 import { inRounds } from '../harness/rounds.ts';
 import { type Build, PUBLISH, SERVERS } from '../harness/run.ts';
 import type { RunOf, Scenario } from '../harness/scenario.ts';
+import { openLoop } from '../load/paced.ts';
 import { Cluster, poll } from '../systems/cluster.ts';
 import { addedBytes } from './simulated-bytes.ts';
 
@@ -83,12 +84,9 @@ async function started(run: ArchiveRun, build: Build, nodes: number, more: reado
 
 /** Calls `write` at a steady rate, without waiting for the earlier calls. */
 async function paced(count: number, perSecond: number, write: (i: number) => Promise<unknown>) {
-  const began = performance.now();
   const writes: Promise<unknown>[] = [];
-  for (let i = 0; i < count; i++) {
-    writes.push(write(i));
-    await sleep(Math.max(0, began + (1000 * (i + 1)) / perSecond - performance.now()));
-  }
+  const goesOn = () => writes.length < count;
+  await openLoop(perSecond, goesOn, () => writes.push(write(writes.length)));
   await Promise.all(writes);
 }
 

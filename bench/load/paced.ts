@@ -1,13 +1,19 @@
+import { sleep } from '../harness/proc.ts';
 import { percentile } from '../harness/ratios.ts';
 
 const PER_SECOND = 100;
 
-/** Calls `send` at even intervals until the timer is cleared, and catches up after a delay. */
-export function openLoop(perSecond: number, send: (dueAt: number) => void): NodeJS.Timeout {
-  let nextAt = performance.now();
-  return setInterval(() => {
-    for (; nextAt <= performance.now(); nextAt += 1000 / perSecond) send(nextAt);
-  }, 500 / perSecond);
+/** Calls `send` at even intervals as long as `goesOn` says so, and catches up after a delay. */
+export async function openLoop(
+  perSecond: number,
+  goesOn: () => boolean,
+  send: (dueAt: number) => unknown,
+): Promise<void> {
+  for (let dueAt = performance.now(); ; dueAt += 1000 / perSecond) {
+    while (performance.now() < dueAt) await sleep(Math.max(1, dueAt - performance.now()));
+    if (!goesOn()) return;
+    send(dueAt);
+  }
 }
 
 /** Sends requests in an open loop. A request's wait counts from when it was due. */
@@ -15,10 +21,11 @@ export class Paced {
   readonly errors: unknown[] = [];
   readonly #waits: { readonly dueAt: number; readonly ms: number }[] = [];
   readonly #sent: Promise<unknown>[] = [];
-  readonly #timer: NodeJS.Timeout;
+  #isOver = false;
 
   constructor(send: (i: number, dueAt: number) => Promise<unknown>, perSecond = PER_SECOND) {
-    this.#timer = openLoop(perSecond, (dueAt) => {
+    const goesOn = () => !this.#isOver;
+    void openLoop(perSecond, goesOn, (dueAt) => {
       const ended = send(this.#sent.length, dueAt).catch((error) => this.errors.push(error));
       this.#sent.push(ended.then(() => this.#waits.push({ dueAt, ms: performance.now() - dueAt })));
     });
@@ -26,7 +33,7 @@ export class Paced {
 
   /** Resolves with the number of requests when all have ended. */
   async stop(): Promise<number> {
-    clearInterval(this.#timer);
+    this.#isOver = true;
     return (await Promise.all(this.#sent)).length;
   }
 

@@ -10,6 +10,7 @@ import {
   sampleOf,
   warmUp,
 } from '../../bench/harness/turns.ts';
+import { openLoop } from '../../bench/load/paced.ts';
 import { Draws } from '../../bench/shapes.ts';
 
 /** A machine without a clock. A request takes 1 ms, and each set of servers is one process. */
@@ -179,5 +180,28 @@ describe('a ratio', () => {
   test('is left out if a subject lacks rounds', () => {
     expect(ratioWithSpread([1, 2], [1])).toBe('');
     expect(ratioWithSpread([], [])).toBe('');
+  });
+});
+
+describe('open loops', () => {
+  test('a failure before the measured part of a turn counts', async () => {
+    const machine = new FakeMachine();
+    const sound = machine.player('a', 1);
+    const takeTurn = async (ms: number) => ({
+      ...(await sound.takeTurn(ms)),
+      failures: ms === 30 ? ['refused'] : [],
+    });
+    const pace = { seconds: 0.2, turnMs: 100, leadMs: 30 };
+    const [score] = await playRound([{ ...sound, takeTurn }], pace, machine);
+    expect(score?.turns.flatMap(({ failures }) => failures)).toEqual(['refused', 'refused']);
+  });
+
+  test('calls are due at even intervals, and none is sent early', async () => {
+    const calls: { dueAt: number; sentAt: number }[] = [];
+    const goesOn = () => calls.length < 5;
+    await openLoop(2_000, goesOn, (dueAt) => calls.push({ dueAt, sentAt: performance.now() }));
+    const offsets = calls.map(({ dueAt }) => Math.round(10 * (dueAt - (calls[0]?.dueAt ?? 0))));
+    expect(offsets).toEqual([0, 5, 10, 15, 20]);
+    expect(calls.filter(({ dueAt, sentAt }) => sentAt < dueAt)).toEqual([]);
   });
 });

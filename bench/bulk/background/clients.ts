@@ -1,7 +1,7 @@
-import { sleep } from '../../harness/proc.ts';
 import { percentile } from '../../harness/ratios.ts';
 import { Client, OK } from '../../load/client.ts';
 import { each } from '../../load/loops.ts';
+import { openLoop } from '../../load/paced.ts';
 import type { Cluster } from '../../systems/cluster.ts';
 import type { Orders } from '../large/orders.ts';
 
@@ -67,11 +67,9 @@ export class Clients {
     return this.#loop.finally(() => this.#client.close());
   }
 
-  async #open(perSecond: number): Promise<void> {
-    for (let dueAt = performance.now(); !this.#isOver; dueAt += 1000 / perSecond) {
-      while (performance.now() < dueAt) await sleep(Math.max(1, dueAt - performance.now()));
-      void this.#send(dueAt);
-    }
+  #open(perSecond: number): Promise<void> {
+    const goesOn = () => !this.#isOver;
+    return openLoop(perSecond, goesOn, (dueAt) => this.#send(dueAt));
   }
 
   #closed(clients: number): Promise<void> {

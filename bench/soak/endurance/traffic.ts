@@ -93,16 +93,21 @@ export class Traffic {
           end(`${error.commandName ?? 'a check'} failed with ${error}`),
       );
     };
-    let timer = openLoop(perSecond, send);
+    let stops = 0;
+    const start = (rate: number) => {
+      const before = stops;
+      void openLoop(rate, () => stops === before, send);
+    };
     const stop = () => {
-      clearInterval(timer);
+      stops += 1;
       return until('all calls have ended', async () => tally.latency.total === sent, {
         pauseMs: 200,
       });
     };
+    start(perSecond);
     await work(async (meanwhile) => {
       await stop();
-      timer = openLoop(await meanwhile(), send);
+      start(await meanwhile());
     }).finally(stop);
     return tally;
   }
