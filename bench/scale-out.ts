@@ -14,7 +14,7 @@ import { RATE } from './report/report.ts';
 import { ROUTED, STOCK, scaleOutTitle } from './report/scale-out.ts';
 import { Cluster, untilBalanced } from './systems/cluster.ts';
 import { DynamoDbSystem } from './systems/dynamodb-system.ts';
-import { giveEqualShares, STAYS_WARM } from './systems/equal-shares.ts';
+import { giveEqualShares, keepCoresAwake, STAYS_WARM } from './systems/equal-shares.ts';
 import { startEtcd } from './systems/etcd.ts';
 import type { System } from './systems/system.ts';
 
@@ -85,6 +85,7 @@ async function play(run: RunOf<typeof DEFAULTS>): Promise<void> {
   // Flushes that are still due after the warm-up would stall a limited node for long enough to lose its groups.
   for (const { system } of subjects) await quiet(system.pids);
   giveEqualShares(new Set(subjects.flatMap(({ system }) => system.pids)), options.percent);
+  keepCoresAwake();
 
   const rates = new Map<string, readonly number[]>();
   let lastLoaded: Cluster | undefined;

@@ -27,6 +27,11 @@ export function favouredGroup(name: string): string {
   return limitedGroup('cpu', name, ['cpu.shares', '20480'], ['cpu.weight', '2000']);
 }
 
+/** Makes a control group whose processes run only while a core has nothing else to do. */
+export function idleGroup(name: string): string {
+  return limitedGroup('cpu', name, ['cpu.idle', '1'], ['cpu.idle', '1']);
+}
+
 /** Makes a control group whose processes may write to a whole disk, given as `major:minor`, at a limited rate. Without a rate, it lifts the limit. */
 export function writesGroup(name: string, device: string, perSecond?: number): string {
   return limitedGroup(
