@@ -1,12 +1,11 @@
-/** The paragraph and the chart of the project's README. */
+/** The paragraph of the project's README. */
 import { meanRatio, median } from '../harness/ratios.ts';
 import { figure } from '../harness/tables.ts';
 import { ALL_FEATURES, RATE, type Report, roundsOf } from './report.ts';
-import { growthOf, SCALING_CHART } from './scale-out.ts';
 
 const WIDTH = 140;
 
-export function headlineOf({ requests, steady, writes, 'scale-out': scaleOut }: Report): string {
+export function headlineOf({ requests, steady, writes }: Report): string {
   const ratesOf = (work: string, subject?: string) =>
     roundsOf(requests, `${work}, 66 connections`, RATE, subject);
   const [puts, gets] = ['writes', 'consistent reads'].map((work) => ({
@@ -15,16 +14,13 @@ export function headlineOf({ requests, steady, writes, 'scale-out': scaleOut }: 
   }));
   const ms = (unit: string, subject?: string) =>
     figure(median(roundsOf(steady, 'PutItem, 200 a second', unit, subject)));
-  const [growth, ofReads] = [growthOf(scaleOut, 'put'), growthOf(scaleOut, 'get')];
   const paragraph = `**How fast it is.** Three nodes on one machine with ${requests?.machine.replace(/ \(.*/, '')} serve ${puts?.rate} durable writes or
     ${gets?.rate} consistent reads a second over 66 connections. That is ${puts?.times} times the writes and ${gets?.times} times the reads of etcd on the
     same machine. At an even rate of 200 writes a second, the median latency is ${ms('p50 ms')} ms and the p99 is ${ms('p99 ms')} ms, against
     ${ms('p50 ms', 'etcd')} ms and ${ms('p99 ms', 'etcd')} ms for etcd. With nested items, two global indexes, a stream and point-in-time recovery, the nodes
-    serve ${figure(median(roundsOf(writes, ALL_FEATURES, RATE)))} writes a second. If each node gets the same share of a core and clients route by key,
-    ${growth.most} nodes serve ${growth.times.toFixed(2)} times the writes and ${ofReads.times.toFixed(2)} times the consistent reads of
-    ${growth.fewest} nodes. [More figures](docs/benchmarks.md).`;
+    serve ${figure(median(roundsOf(writes, ALL_FEATURES, RATE)))} writes a second. [More figures](docs/benchmarks.md).`;
   if (paragraph.includes('NaN')) throw new Error(`the figures lack a row: ${paragraph}`);
-  return `${wrapped(paragraph)}\n\n![${SCALING_CHART}](docs/scaling.svg)`;
+  return wrapped(paragraph);
 }
 
 /** Wraps a paragraph, but not within a number. */

@@ -1,7 +1,7 @@
 /** The table and the chart that the results of `scale-out` become. */
 
 import { ratioWithSpread, withSpread } from '../harness/comparison.ts';
-import { meanRatio, median } from '../harness/ratios.ts';
+import { median } from '../harness/ratios.ts';
 import { figure, table } from '../harness/tables.ts';
 import { type Action, WORKS } from '../harness/work.ts';
 import { type Published, RATE, roundsOf, titlesOf } from './report.ts';
@@ -35,14 +35,6 @@ function ratesOf(
   unit = RATE,
 ) {
   return roundsOf(published, scaleOutTitle(action, nodes), unit, name);
-}
-
-/** How many times the largest cluster serves what the smallest one does, with routing. */
-export function growthOf(published: Published | undefined, action: Action) {
-  const sizes = sizesIn(published);
-  const [fewest = 0, most = 0] = [sizes[0], sizes.at(-1)];
-  const routed = (nodes: number) => ratesOf(published, action, nodes, ROUTED);
-  return { fewest, most, times: meanRatio(routed(most), routed(fewest)) };
 }
 
 export function scaleOutTableOf(published: Published): string {
