@@ -1,14 +1,11 @@
-import { archive } from './archive/archive.ts';
 import { background } from './bulk/background/background.ts';
 import { bulk } from './bulk/bulk.ts';
 import { large } from './bulk/large/large.ts';
 import { disk } from './disk.ts';
 import { encoding } from './encoding.ts';
-import { extremes } from './extremes/extremes.ts';
 import { growth } from './growth.ts';
 import type { Suite } from './harness/scenario.ts';
 import { idleGroups } from './idle-groups.ts';
-import { indexWaits } from './index-waits.ts';
 import { indexes } from './indexes.ts';
 import { largeCluster } from './large-cluster/large-cluster.ts';
 import { protection } from './protection.ts';
@@ -18,7 +15,6 @@ import { report } from './report/command.ts';
 import { requests } from './requests.ts';
 import { scaleOut } from './scale-out.ts';
 import { steady } from './steady.ts';
-import { streams } from './streams.ts';
 import { testSuite } from './test-suite/test-suite.ts';
 import { transactions } from './transactions.ts';
 import { vectors } from './vectors.ts';
@@ -37,18 +33,14 @@ export const BENCH: Suite = {
     bulk,
     'bulk-large': large,
     background,
-    archive,
     disk,
     volume,
     vectors,
     transactions,
     indexes,
-    'index-waits': indexWaits,
-    streams,
     protection,
     replicas,
     'scale-out': scaleOut,
-    extremes,
     growth,
     'wide-table': wide,
     'large-cluster': largeCluster,

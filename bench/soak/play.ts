@@ -66,13 +66,6 @@ export class Play {
     return play;
   }
 
-  /** Creates and fills the tables, and lets the first phase follow at once, with clients at this pace. */
-  static async beginAt(stage: Stage, perSecond: number): Promise<Play> {
-    const { crowd, endpoints } = await clientsOf(stage);
-    crowd.perSecond = perSecond;
-    return new Play(stage, crowd, endpoints);
-  }
-
   /** Measures the clients while the events happen. If `pauses` is a number, it limits both times. */
   async phase(name: string, pauses: number | Pauses, events: () => Promise<void>): Promise<void> {
     progress(`phase: ${name}`);

@@ -15,7 +15,7 @@ const FIRST_PORT = 21_000;
 const TIMEOUT_MS = 600_000;
 const LINES_SHOWN = 40;
 
-/** A name is `all`, that of a scenario, or one such as `soak:steady`. The output of each run is written to `folder`. */
+/** A name is `all`, that of a scenario, or one such as `soak:transactions`. The output of each run is written to `folder`. */
 export function scenarioSteps(name: string, folder: string): Step[] {
   return [BENCH, SOAK].flatMap(({ script, scenarios }) =>
     Object.entries(scenarios)

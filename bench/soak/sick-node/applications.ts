@@ -89,8 +89,8 @@ export function direct(hosts: readonly Host[]): Application {
   return new Application('direct', sendTo(hosts));
 }
 
-export async function withClient(seed: Host, wrap = withFailover): Promise<Application> {
-  const client = wrap(new DynamoDB(configOf(urlOf(seed))));
+export async function withClient(seed: Host): Promise<Application> {
+  const client = withFailover(new DynamoDB(configOf(urlOf(seed))));
   return new Application('client', await warmSendBy(client), () => client.destroy());
 }
 
