@@ -129,6 +129,10 @@ export class MemoryDatabase implements Database, Catalogue {
     return outcome;
   }
 
+  async awaitIndexes(): Promise<boolean> {
+    return true;
+  }
+
   writeBatch(
     writes: readonly BatchWrite[],
     retry?: ClientAttempt,

@@ -3,9 +3,19 @@ import type { BatchWrite } from '../../src/cluster/router/index.ts';
 import { areCaughtUp, differences } from '../../src/sim/check/contents.ts';
 import type { World } from '../../src/sim/index.ts';
 import type { Table } from '../../src/state/controller/index.ts';
+import type { WriteOperation } from '../../src/state/item/index.ts';
 import { Prng } from '../support/prng.ts';
 import { SMALL } from '../support/scenario.ts';
-import { createTable, formedWorld, get, keyOf, nodeOf, putOf, routerOf } from '../support/world.ts';
+import {
+  createTable,
+  formedWorld,
+  get,
+  keyOf,
+  makeWorld,
+  nodeOf,
+  putOf,
+  routerOf,
+} from '../support/world.ts';
 
 const GROUPS = [1, 2, 3];
 
@@ -14,6 +24,19 @@ function puts(table: Table, prefix: string, v: string): BatchWrite[] {
     const name = `${prefix} ${position}`;
     return { table, key: keyOf(name), operation: putOf(name, v), position };
   });
+}
+
+/** Each sets `mark` if the item has none. */
+function marks(table: Table, prefix: string): BatchWrite[] {
+  const operation: WriteOperation = {
+    kind: 'update',
+    key: new Map(),
+    condition: { kind: 'attribute_not_exists', path: ['mark'] },
+    update: [{ kind: 'set', path: ['mark'], value: { kind: 'value', value: { type: 'NULL' } } }],
+    returnValues: 'NONE',
+    returnItemOnConditionFailure: false,
+  };
+  return puts(table, prefix, '').map((write) => ({ ...write, operation }));
 }
 
 function entries(world: World): number {
@@ -41,6 +64,31 @@ describe('a batch', () => {
     expect(await world.settle(get(router, table, 'second 24', false))).toBe(v);
   });
 
+  test.each([
+    ['small items is one entry for each shard', 12, 100, GROUPS.length],
+    ['large items ends after the first one', 12, 400_000, 25],
+    ['small items is one entry for each item beside the previous release', 11, 100, 25],
+  ])('of conditional updates of %s', async (_, maxLevel, length, expected) => {
+    const world = makeWorld(1);
+    for (const machine of world.machines) machine.maxLevel = maxLevel;
+    await world.start();
+    await world.until(() => world.isReady && nodeOf(world, 'n1').map.level === maxLevel);
+    const table = await createTable(world, 't');
+    const router = routerOf(world, 'n1');
+    await world.run(5_000);
+    await world.settle(router.writeBatch(puts(table, 'item', 'x'.repeat(length))));
+    const before = entries(world);
+    const kinds = async (writes: BatchWrite[]) =>
+      (await world.settle(router.writeBatch(writes))).map(({ kind }) => kind);
+    expect(await kinds(marks(table, 'item'))).toEqual(Array(25).fill('written'));
+    expect(entries(world) - before).toBe(expected);
+    await world.settle(router.writeBatch(puts(table, 'item', '').slice(0, 2)));
+    expect(await kinds(marks(table, 'item'))).toEqual([
+      ...Array(2).fill('written'),
+      ...Array(23).fill('condition-failed'),
+    ]);
+  });
+
   test.each([2])(
     '[S1] takes effect once while its router is cut off, shards split and move, and its client repeats it (seed %i)',
     async (seed) => {
@@ -50,7 +98,13 @@ describe('a batch', () => {
       const random = new Prng(seed);
       const rounds = 12;
       for (let round = 0; round < rounds; round++) {
-        const writes = puts(table, `round ${round}`, 'x'.repeat(100));
+        // Every other pair of rounds has conditions, which a second effect would fail.
+        const condition =
+          round % 4 < 2 ? undefined : ({ kind: 'attribute_not_exists', path: ['v'] } as const);
+        const writes = puts(table, `round ${round}`, 'x'.repeat(100)).map((write) => ({
+          ...write,
+          operation: { ...write.operation, condition },
+        }));
         const token = Uint8Array.from({ length: 16 }, (_, i) => (i === 0 ? round : 1));
         const first = routerOf(world, 'n1').writeBatch(
           writes,

@@ -47,7 +47,7 @@ import { listStreams } from './operations/list-streams.ts';
 import { listTables } from './operations/list-tables.ts';
 import { listTagsOfResource } from './operations/list-tags-of-resource.ts';
 import { putItem } from './operations/put-item.ts';
-import { query } from './operations/query.ts';
+import { query, queryIndex } from './operations/query.ts';
 import { replaceItem } from './operations/replace-item.ts';
 import {
   deleteResourcePolicy,
@@ -227,6 +227,7 @@ export const OPERATIONS: readonly OperationEntry[] = [
 export const OWN_OPERATIONS: readonly OperationEntry[] = [
   built(checkTable, { ...DESCRIBE, actions: ['DescribeTable'] }),
   built(listChanges, { ...READ_MANY, admission: 'archive', actions: ['ExportTableToPointInTime'] }),
+  built(queryIndex, { ...READ_MANY, actions: ['Query'] }),
   built(replaceItem, { ...WRITE, actions: ['PutItem', 'DeleteItem'] }),
 ];
 

@@ -15,6 +15,7 @@ export const FEATURES = {
   'recorded-rights': [12, 'the backup store has the newest rights of keys and tables'],
   'usage-records': [12, 'a node answers for the records of its usage'],
   mandates: [12, 'a restore ends when its caller loses the right to it'],
+  'statement-batches': [12, 'the writes of a batch of statements share commands'],
   'dropped-archives': [12, 'the archive of a deleted table can be deleted before it expires'],
 } as const satisfies Record<string, readonly [FeatureLevel, string]>;
 

@@ -55,9 +55,10 @@ export class BatchRequest extends SessionWrite<BatchOutcome> {
     return { kind: 'answer', answer: ALL_ALONE };
   }
 
-  /** Deletes are admitted where puts are not. */
+  /** Deletes are admitted where puts are not. A group takes no batch with conditions until it has raised its level. */
   #mayPassAlone(reply: GroupReply): boolean {
     const reason = reply.kind === 'overloaded' ? reply.reason : reply.kind;
+    if (reason === 'unknown-command') return true;
     if (reason !== 'disk-full' && reason !== 'index-behind' && reason !== 'stream-full')
       return false;
     return this.#writes.some(({ operation }) => operation.kind === 'delete');

@@ -11,6 +11,7 @@ import type { ClientAttempt, GroupReply, SearchOperation } from '../../state/sto
 import { ClusterCatalogue } from './catalogue.ts';
 import type { ClusterClient } from './cluster-client.ts';
 import { GroupSessions } from './group-session.ts';
+import { whenDelivered } from './indexes/delivery-request.ts';
 import { IndexWaits } from './indexes/index-waits.ts';
 import { OwnWrites } from './own-writes.ts';
 import { onlyHash, onlyPartition } from './page-parts.ts';
@@ -160,6 +161,15 @@ export class Router implements Database {
     const waiting = this.#indexWaits?.before(table.id, waiter);
     const wait = waiting instanceof Promise ? await waiting : waiting;
     return new PageWalk(this.#memory, table, consistent, wait, waiter).read(operation);
+  }
+
+  async awaitIndexes({ id }: Table): Promise<boolean> {
+    const client = this.#client;
+    const deadline = client.deadlineFor(undefined);
+    const asked = client.routing
+      .routes(id)
+      .map((route) => whenDelivered(client, id, route, true, deadline));
+    return asked.length > 0 && !(await Promise.all(asked)).includes(false);
   }
 
   async search(table: Table, operation: SearchOperation, waiter?: Waiter): Promise<Hits | Failure> {

@@ -357,7 +357,7 @@ export interface Database {
   ): Promise<WriteOutcome | Failure>;
   /**
    * Carries out up to 25 writes of different items, each like {@link write} with the `memberAttempt` of its position. Resolves with their
-   * outcomes in their order.
+   * outcomes in their order. Their conditions and updates must be small, since they may share a command.
    */
   writeBatch(
     writes: readonly BatchWrite[],
@@ -376,6 +376,8 @@ export interface Database {
     consistent: boolean,
     waiter?: Waiter,
   ): Promise<Page | Failure>;
+  /** Resolves with true when the global indexes have all writes that the table has acknowledged so far, or with false after some seconds. */
+  awaitIndexes(table: Table): Promise<boolean>;
   /** Finds the best entries of a vector index, whose id `table` has. It waits like a page. The result is exact and complete. */
   search(table: Table, operation: SearchOperation, waiter?: Waiter): Promise<Hits | Failure>;
   /** Carries out all actions at one moment, or none (T2). There are 1 to 100 of them, each for another item. */

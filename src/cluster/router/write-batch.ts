@@ -1,4 +1,11 @@
-import { jsonLengthOf, type StoredItem, type WriteOutcome } from '../../state/item/index.ts';
+import { supports } from '../../base/levels/index.ts';
+import {
+  isBlind,
+  jsonLengthOf,
+  returnsItem,
+  type StoredItem,
+  type WriteOutcome,
+} from '../../state/item/index.ts';
 import {
   BATCH_BYTES_MAX,
   type ClientAttempt,
@@ -47,9 +54,11 @@ export async function writeBatch(
 function inCommands(writes: readonly BatchWrite[], routing: RoutingTable): BatchWrite[][] {
   const commands: BatchWrite[][] = [];
   const open = new Map<number | undefined, { writes: BatchWrite[]; bytes: number }>();
+  const takesConditions = supports(routing.map.level, 'statement-batches');
   for (const write of writes) {
     const { table, key, operation } = write;
-    const shard = routing.route(table.id, key.hash)?.shard.id;
+    const mayShare = isBlind(operation) || (takesConditions && !returnsItem(operation));
+    const shard = mayShare ? routing.route(table.id, key.hash)?.shard.id : undefined;
     const bytes = operation.kind === 'put' ? bytesOf(operation.item) : 0;
     const command = open.get(shard);
     if (command && command.bytes + bytes <= BATCH_BYTES_MAX) {

@@ -49,6 +49,12 @@ export function isBlind(action: Action): boolean {
   return action.condition === undefined && action.returnValues === 'NONE';
 }
 
+/** Whether the response to the action, which the group has to store for retries, may include the item. */
+export function returnsItem(action: Action): boolean {
+  if (action.kind === 'get' || action.returnItemOnConditionFailure) return true;
+  return action.kind !== 'check' && action.returnValues !== 'NONE';
+}
+
 const WRITE = 0;
 const CHECK = 1;
 const GET = 2;

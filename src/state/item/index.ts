@@ -17,7 +17,14 @@
  * codec and Error elsewhere.
  */
 
-export { type Action, decodeAction, encodeAction, isBlind, runAction } from './action.ts';
+export {
+  type Action,
+  decodeAction,
+  encodeAction,
+  isBlind,
+  returnsItem,
+  runAction,
+} from './action.ts';
 export { decodeBase64, encodeBase64 } from './base64.ts';
 export {
   afterInseparable,

@@ -173,4 +173,4 @@ export { VectorCache } from './vectors/cache.ts';
 export { scoreOf } from './vectors/codes.ts';
 export { type Hit, Ranking, SEARCH_BYTES_MAX } from './vectors/ranking.ts';
 export { SEARCH_PART_MS, type SearchOperation, type SearchOutcome } from './vectors/search.ts';
-export { returnsItem, WorkEstimator, type WrittenItem } from './write-cost.ts';
+export { WorkEstimator, type WrittenItem } from './write-cost.ts';

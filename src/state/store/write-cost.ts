@@ -75,12 +75,6 @@ function writtenItem(key: Uint8Array, action: Action, shards: Pick<Shards, 'at'>
   };
 }
 
-/** Whether the response to the action, which the group has to store for retries, may include the item. */
-export function returnsItem(action: Action): boolean {
-  if (action.kind === 'get' || action.returnItemOnConditionFailure) return true;
-  return action.kind !== 'check' && action.returnValues !== 'NONE';
-}
-
 /**
  * Predicts the work that commands will cause on every replica, in bytes that take as long to copy (Q1). A command of a hundred bytes
  * may update an item of 400 KB in 20 indexes, so the prediction reads the stored item, and accounts for what the commands in flight

@@ -135,6 +135,7 @@ export function bodyFor(name: string): Json {
 /** A body with which the operation gets as far as to the rights on the table. */
 export function anyBodyFor(operation: string, table: string): Json {
   const onItems = new Map(Object.values(usesOf(table, 'ann', 'open')).flat());
+  onItems.set('FlotillaQueryIndex', onItems.get('Query') ?? {});
   const StreamArn = `${arn(table)}/stream/2026-01-01T00:00:00.000`;
   const iterator = { arn: StreamArn, stream: 1, shard: 1, epoch: 1, after: 0, issuedAt: 0 };
   const ofStream = {

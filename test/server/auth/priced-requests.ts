@@ -121,6 +121,7 @@ export const PRICED: Readonly<Record<string, readonly PricedCase[]>> = {
       read: 6,
     },
   ],
+  FlotillaQueryIndex: [{ name: 'a local index', body: { ...QUERY, IndexName: 'local' }, read: 1 }],
   Scan: [
     {
       name: 'a global index, of four partitions',

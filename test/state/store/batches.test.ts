@@ -124,14 +124,18 @@ test('[L4] only a batch of nothing but deletes may use the reserve of a disk', (
   ).toBe(false);
 });
 
-test('[V6] a batch needs different items of one table that it does not look at', () => {
+test('[V6] a batch needs different items of one table that it does not return', () => {
   const fits = (command: Batch) => applicable(encodeCommand(command), NEWEST_LEVEL) !== undefined;
   const good = batch(1, NAMES, { retry: TOKEN, isFirst: true, after: 7 });
   expect(decodeCommand(encodeCommand(good)).command).toEqual(good);
   expect(fits(good)).toBe(true);
   expect(fits(batch(1, []))).toBe(false);
   expect(fits(batch(1, ['a', 'b', 'a']))).toBe(false);
-  expect(fits(batch(1, NAMES, {}, addOf))).toBe(false);
+  const updates = (returnValues: 'NONE' | 'ALL_NEW') =>
+    batch(1, NAMES, {}, (name) => ({ ...addOf(name), returnValues }) as WriteOperation);
+  expect(fits(updates('ALL_NEW'))).toBe(false);
+  expect(fits(updates('NONE'))).toBe(true);
+  expect(applicable(encodeCommand(updates('NONE')), 11)).toBeUndefined();
   const foreign = { position: 9, key: storageKey(2, keyOf('z')), operation: DELETE };
   expect(fits({ ...good, members: [...good.members, foreign] })).toBe(false);
 });

@@ -1,5 +1,6 @@
-import type { ClientAttempt } from '../../../cluster/router/index.ts';
+import type { BatchWrite, ClientAttempt } from '../../../cluster/router/index.ts';
 import { memberAttempt } from '../../../cluster/router/index.ts';
+import { BATCH_BYTES_MAX } from '../../../state/store/index.ts';
 import type { Call } from '../call.ts';
 import { list, optional, required, structure } from '../decode/collections.ts';
 import { batchMember } from '../decode/members.ts';
@@ -7,11 +8,14 @@ import type { Decoded } from '../decode/shape.ts';
 import { JsonBody } from '../encode/body.ts';
 import type { Cost } from '../encode/capacity.ts';
 import { memberError } from '../encode/member-error.ts';
-import { ApiError, validationError } from '../errors.ts';
+import { ApiError, orApiError, validationError } from '../errors.ts';
 import { requestOf, type StatementRequest } from '../partiql/requests.ts';
 import { type ItemStatement, planItem, type RefusedStatement } from '../partiql/single-item.ts';
+import type { ParsedStatement } from '../partiql/statements.ts';
+import { writtenBy } from '../partiql/writes.ts';
 import { BatchCapacity, refuseDuplicates } from '../plan/batch.ts';
 import { BatchTurns } from '../plan/batch-turns.ts';
+import { chargeWrite, withinLimits } from '../plan/charges.ts';
 import { attemptOf } from '../plan/retry-token.ts';
 import { withTable } from '../plan/table.ts';
 import { operation } from '../request/operation.ts';
@@ -66,8 +70,10 @@ export const batchExecuteStatement = operation(
   async ({ Statements: statements, ReturnConsumedCapacity: asked }, call) => {
     const retry = attemptOf(call);
     const turns = new BatchTurns(call);
+    const isSmall = call.body.length <= BATCH_BYTES_MAX;
+    const parsed = new Map<string, ParsedStatement>();
     const understood = await turns.map(statements, (member) =>
-      understand(call, member).catch(apiErrorOf),
+      understand(call, member, parsed).catch(apiErrorOf),
     );
     refuseMixed(understood);
     refuseDuplicates(
@@ -76,8 +82,12 @@ export const batchExecuteStatement = operation(
         !(one instanceof ApiError) && one.plan.kind === 'ready' ? [one.plan] : [],
       ),
     );
-    const outcomes = await turns.map(understood, (one, i) =>
-      run(call, one, statements[i] as BatchStatement, retry && memberAttempt(retry, i)),
+    const written = isSmall ? await writeTogether(call, understood, retry) : [];
+    const outcomes = await turns.map(
+      understood,
+      (one, i) =>
+        written[i] ??
+        run(call, one, statements[i] as BatchStatement, retry && memberAttempt(retry, i)),
     );
     refuseIfAllHaveToRetry(outcomes);
 
@@ -92,8 +102,12 @@ export const batchExecuteStatement = operation(
 );
 
 /** Rejects with an ApiError if the statement is neither a read nor a write of a table. */
-async function understand(call: Call, member: BatchStatement): Promise<Understood> {
-  const request = requestOf(member.Statement, member.Parameters);
+async function understand(
+  call: Call,
+  member: BatchStatement,
+  parsed: Map<string, ParsedStatement>,
+): Promise<Understood> {
+  const request = requestOf(member.Statement, member.Parameters, undefined, parsed);
   return withTable(call, request.target.table, async (table) => ({
     request,
     plan: planItem(call, request, table, optionsOf(member)),
@@ -105,6 +119,33 @@ function optionsOf(member: BatchStatement) {
     consistent: member.ConsistentRead ?? false,
     returnsOld: member.ReturnValuesOnConditionCheckFailure === 'ALL_OLD',
   };
+}
+
+/** If all writes are for one table, they share their commands. Resolves with the outcomes by position. A statement without one has not run. */
+async function writeTogether(
+  call: Call,
+  understood: readonly (Understood | ApiError)[],
+  retry: ClientAttempt | undefined,
+): Promise<Outcome[]> {
+  const writes = understood.flatMap((one, position): BatchWrite[] => {
+    if (one instanceof ApiError || one.plan.kind !== 'ready') return [];
+    const { table, key, operation } = one.plan;
+    return operation ? [{ table, key, operation, position }] : [];
+  });
+  const outcomes: Outcome[] = [];
+  if (writes.length < 2 || writes.some(({ table }) => table.id !== writes[0]?.table.id)) return [];
+  const work = async () => {
+    for (const [i, outcome] of (await call.database.writeBatch(writes, retry, call)).entries()) {
+      if (outcome.kind === 'no-table') continue;
+      const { table, operation, position } = writes[i] as BatchWrite;
+      const cost = chargeWrite(call, table, operation, outcome);
+      const result = orApiError(() => writtenBy(operation, outcome).attributes);
+      outcomes[position] = { tableName: table.spec.name, result, cost };
+    }
+  };
+  // If the limits refuse the whole, each statement asks them by itself.
+  await withinLimits(call, 'write', writes, work, () => {});
+  return outcomes;
 }
 
 async function run(

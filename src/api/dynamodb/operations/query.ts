@@ -1,8 +1,9 @@
 import { authorizePage } from '../access/items.ts';
+import type { Call } from '../call.ts';
 import { accept } from '../decode/attributes.ts';
 import { optional, structure } from '../decode/collections.ts';
 import { boolean, type Decoded, string } from '../decode/shape.ts';
-import { validationError } from '../errors.ts';
+import { ApiError, validationError } from '../errors.ts';
 import { parseCondition } from '../expression/condition.ts';
 import type { KeyConditions } from '../expression/key-condition.ts';
 import type { Placeholders } from '../expression/placeholders.ts';
@@ -30,7 +31,14 @@ const input = structure('QueryInput', {
 
 type Parameters = Decoded<typeof input>;
 
-export const query = operation('Query', input, (parameters, call) => {
+export const query = operation('Query', input, (parameters, call) => run(parameters, call, false));
+
+/** A Query that reads a global index consistently, for `flotilla sql`. Each page first waits until the index has all writes of its table. */
+export const queryIndex = operation('FlotillaQueryIndex', input, (parameters, call) =>
+  run(parameters, call, true),
+);
+
+function run(parameters: Parameters, call: Call, awaitsIndex: boolean): Promise<Uint8Array> {
   checkParameters(
     parameters,
     ['ProjectionExpression', 'FilterExpression', 'KeyConditionExpression'],
@@ -67,7 +75,7 @@ export const query = operation('Query', input, (parameters, call) => {
     const reverse = parameters.ScanIndexForward === false;
     const sort = source.sort[0] && conditions.get(source.sort[0].name);
     call.route?.uses(source.reads, range.partition.hash, 'read', source.partition);
-    return readPage(call, parameters, source, {
+    const plan = {
       range: startKey ? restOfQuery(source, range, sort !== undefined, startKey, reverse) : range,
       goesOn: hasPages(source),
       // The keys of an index may repeat, so that more items can follow at its bound.
@@ -76,9 +84,14 @@ export const query = operation('Query', input, (parameters, call) => {
       reverse,
       filter,
       projection,
+    };
+    if (!awaitsIndex) return readPage(call, parameters, source, plan);
+    return call.database.awaitIndexes(table).then((isCurrent) => {
+      if (!isCurrent) throw new ApiError('ThrottlingException', 'The index is behind its table');
+      return readPage(call, { ...parameters, ConsistentRead: true }, source, plan);
     });
   });
-});
+}
 
 function planKeyConditions(parameters: Parameters, placeholders: Placeholders): KeyConditions {
   const { KeyConditionExpression: expression, KeyConditions: conditions } = parameters;

@@ -11,7 +11,7 @@ import { isTableName } from '../decode/table-name.ts';
 import { validationError } from '../errors.ts';
 import { conditionOf } from './conditions.ts';
 import { Constants } from './constants.ts';
-import { parseStatement } from './statements.ts';
+import { type ParsedStatement, parseStatement } from './statements.ts';
 import type { Column, Expression, OrderTerm, Returning, Statement, Target } from './syntax.ts';
 import { refuseClashes, updateOf } from './updates.ts';
 
@@ -45,15 +45,17 @@ export type StatementRequest = { readonly target: Target } & (
 export type SelectRequest = Extract<StatementRequest, { kind: 'select' }>;
 export type WriteRequest = Exclude<StatementRequest, SelectRequest>;
 
-/** Parses a statement and puts its parameters in. Throws ValidationException. */
+/** Parses a statement and puts its parameters in. The statements of a batch share `parsed`, since they often have one text. Throws ValidationException. */
 export function requestOf(
   text: string,
   parameters: readonly Parsed<AttributeValue>[] = [],
   within?: 'transaction',
+  parsed?: Map<string, ParsedStatement>,
 ): StatementRequest {
   const values = parameters.map((parameter) => accept(parameter));
   const source = wellFormed(text);
-  const { statement, parameters: placeholders } = parseStatement(source);
+  const { statement, parameters: placeholders } =
+    parsed?.getOrInsertComputed(source, parseStatement) ?? parseStatement(source);
   if (statement.kind === 'select' && statement.isCondition && !within) {
     throw validationError('EXISTS can only be used in ExecuteTransaction write requests.');
   }

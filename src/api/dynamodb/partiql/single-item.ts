@@ -1,6 +1,6 @@
 import type { ClientAttempt } from '../../../cluster/router/index.ts';
 import type { Table } from '../../../state/controller/index.ts';
-import type { ItemKey } from '../../../state/item/index.ts';
+import type { ItemKey, WriteOperation } from '../../../state/item/index.ts';
 import type { Call } from '../call.ts';
 import { type Cost, readUnits } from '../encode/capacity.ts';
 import { ApiError, orApiError, validationError } from '../errors.ts';
@@ -19,6 +19,8 @@ export interface ItemStatement {
   readonly kind: 'ready';
   readonly table: Table;
   readonly key: ItemKey;
+  /** Only a write has one. */
+  readonly operation?: WriteOperation;
   /** Resolves with the item of the response, or rejects with an ApiError. `onCost` learns what the statement has cost in either case. */
   run(
     retry: ClientAttempt | undefined,
@@ -55,6 +57,7 @@ export function planItem(
     kind: 'ready',
     table,
     key: planned.key,
+    operation: planned.operation,
     run: async (retry, onCost) => (await runWrite(call, table, planned, retry, onCost)).attributes,
   };
 }

@@ -1,4 +1,4 @@
-import type { ClientAttempt, Written } from '../../../cluster/router/index.ts';
+import type { ClientAttempt, Failure, Written } from '../../../cluster/router/index.ts';
 import type { Table } from '../../../state/controller/index.ts';
 import {
   type Condition,
@@ -8,6 +8,7 @@ import {
   pathsInUpdate,
   pathsOf,
   type WriteOperation,
+  type WriteOutcome,
 } from '../../../state/item/index.ts';
 import type { Call } from '../call.ts';
 import type { Cost } from '../encode/capacity.ts';
@@ -124,10 +125,15 @@ export function runWrite(
   return withinLimits(call, 'write', [{ table, key }], async () => {
     const outcome = await call.database.write(table, key, operation, retry, call);
     onCost(chargeWrite(call, table, operation, outcome));
-    // The only condition of an INSERT is that there is no such item.
-    if (outcome.kind === 'condition-failed' && operation.kind === 'put') throw duplicateItem();
-    return writtenOf(outcome);
+    return writtenBy(operation, outcome);
   });
+}
+
+/** Throws an ApiError unless the write of a statement took effect. */
+export function writtenBy({ kind }: WriteOperation, outcome: WriteOutcome | Failure): Written {
+  // The only condition of an INSERT is that there is no such item.
+  if (outcome.kind === 'condition-failed' && kind === 'put') throw duplicateItem();
+  return writtenOf(outcome);
 }
 
 export function duplicateItem(): ApiError {

@@ -1,9 +1,9 @@
 import { type Buggify, NEVER } from '../../../base/ports/index.ts';
+import { returnsItem } from '../../../state/item/index.ts';
 import {
   type DataMachine,
   type GroupReply,
   indexBehind,
-  returnsItem,
   type WrittenItem,
 } from '../../../state/store/index.ts';
 import type { DataReplica } from '../hosting/replicas.ts';

@@ -16,6 +16,7 @@ const KINDS = new Map<string, RequestKind>([
     'GetItem',
     'BatchGetItem',
     'Query',
+    'FlotillaQueryIndex',
     'Scan',
     'SearchVectors',
     'TransactGetItems',

@@ -4,11 +4,13 @@ import {
   isBlind,
   readList,
   readWriteOperation,
+  returnsItem,
   type StoragePlace,
   storagePlace,
   type WriteOperation,
   writeWriteOperation,
 } from '../../item/index.ts';
+import { hasRule } from '../../rules/index.ts';
 import type { GroupState } from '../group-state.ts';
 import { ItemChange } from '../item-change.ts';
 import { isStorable } from '../keys.ts';
@@ -24,18 +26,20 @@ import { readWriteHead, type WriteHead, writeWriteHead } from './write-head.ts';
  */
 export const BATCH_BYTES_MAX = 64 * 1024;
 const MEMBERS_MAX = 25;
+/** The command also ends once its conditions have taken this many steps. */
+const STEPS_MAX = 100_000;
 
 export interface BatchMember {
   /** Its position in the client's request, from which its retry token follows. */
   readonly position: number;
   /** Storage key (item/key.ts). */
   readonly key: Uint8Array;
-  /** A put or a delete without a condition, which returns nothing. */
+  /** It returns no attributes. Without `conditional-batches`, it is a put or a delete without a condition. */
   readonly operation: WriteOperation;
 }
 
 /**
- * Puts or deletes several items of one table, each of which takes effect by itself.
+ * Puts, updates or deletes several items of one table, each of which takes effect by itself.
  *
  * For its session, the command is a write of its first member: it goes to that member's shard, and its one response moves with that
  * member (S1). The response says which members were left out, because they are locked or superseded (S8), belong to another shard by now, or came after too
@@ -80,11 +84,12 @@ export const writeBatch: CommandKind<WriteBatchCommand> = {
   items: ({ members }) => members.map(({ key }) => key),
 
   // A member does not see what those before it have written, so that an item which came twice would be counted twice.
-  isApplicable: ({ members }) =>
+  isApplicable: ({ members }, level) =>
     members.every(
       ({ key, operation }, i) =>
         isStorable(key) &&
-        isBlind(operation) &&
+        (isBlind(operation) ||
+          (hasRule(level, 'conditional-batches') && !returnsItem(operation))) &&
         members.every(
           (other, j) =>
             j >= i || (readU32(other.key, 0) === readU32(key, 0) && !equalBytes(other.key, key)),
@@ -130,15 +135,19 @@ function applyMembers(
   const areRetried = tokens && retried.hasEach(tokens, state);
   if (after) group.journal.clock.raise(after);
   let replacedBytes = 0;
+  const meter = { steps: 0 };
   const outcomes = members.map(({ key, operation }, i) => {
     const place = places[i] as StoragePlace;
     if (!shards.covers(shard, place)) return undefined;
     if (earlier?.[i]) return earlier[i];
-    if (areRetried?.[i] || replacedBytes > BATCH_BYTES_MAX || ledger.holder(key)) return undefined;
+    const isFull = replacedBytes > BATCH_BYTES_MAX || meter.steps > STEPS_MAX;
+    if (areRetried?.[i] || isFull || ledger.holder(key)) return undefined;
 
     const change = new ItemChange(key, place, shard, state);
-    replacedBytes += change.storedBytes;
-    const evaluated = change.evaluate(operation, group);
+    const evaluated = change.evaluate(operation, group, meter);
+    // An update may make a large item of a small one.
+    const madeBytes = operation.kind === 'update' ? change.largerSize(group) : 0;
+    replacedBytes += Math.max(change.storedBytes, madeBytes);
     const outcome = encodeOutcome(evaluated, change.install(group, writes));
     const token = tokens?.[i]?.token;
     const { table, hash } = place;
