@@ -17,7 +17,7 @@ import { type Bucket, startFlotillaRound } from './flotilla-round.ts';
 import { MONGODB_TOOLS, startMongoDbRound } from './mongodb-round.ts';
 import { writeObjects } from './objects.ts';
 import { MIXES, measureReuse } from './reuse.ts';
-import { ROWS, type Round, type Row, USUAL } from './round.ts';
+import { ROWS, type Round, type Row, STATEMENTS, USUAL } from './round.ts';
 
 /** The row on whose result each one works. The restored table is the neighbour that a deletion must spare. */
 const FOLLOWS: Partial<Record<Row, Row>> = {
@@ -28,6 +28,8 @@ const FOLLOWS: Partial<Record<Row, Row>> = {
   reimport: 'export',
 };
 const RESTORE_FACTOR_MIN = 2;
+/** A statement may take this many times as long as in MongoDB. */
+const STATEMENT_FACTOR_MAX = 2;
 const WARM_UP_ITEMS_MAX = 60_000;
 const [NEIGHBOUR_WARM_UP_MS, NEIGHBOUR_MS] = [20_000, 5_000];
 /** The least and the desired growth of the rate, as parts of the growth of the cluster. */
@@ -57,6 +59,7 @@ export const bulk: Scenario<typeof DEFAULTS> = {
   defaults: DEFAULTS,
   tiny: [
     '--rows import,backup,replace,index,restore,delete,batches,archive,export,reimport --items 500 --objects 2 --rounds 1',
+    '--rows update,erase --items 500 --objects 2 --rounds 1',
     '--reuse queue --reuse-rounds 1 --compact --items 500 --objects 2 --rounds 1',
   ],
   play,
@@ -69,8 +72,14 @@ async function play(run: RunOf<typeof DEFAULTS>): Promise<void> {
   if (vs.length > 0 && (share || run.profiler))
     refuse('--vs goes with neither --share nor --profile');
   if (vs.length > 0) run.need(...MONGODB_TOOLS);
-  if (vs.length > 0 && run.options.rows.some((row) => !USUAL.some((usual) => usual === row)))
-    refuse(`MongoDB has only the rows ${USUAL.join()}`);
+  const [ofMongoDb, statements]: [Row[], Row[]] = [[...USUAL, ...STATEMENTS], [...STATEMENTS]];
+  if (vs.length > 0 && run.options.rows.some((row) => !ofMongoDb.includes(row)))
+    refuse(`MongoDB has only the rows ${ofMongoDb.join()}`);
+  if (
+    run.options.rows.includes('delete') &&
+    statements.some((row) => run.options.rows.includes(row))
+  )
+    refuse(`the rows ${statements.join()} need the table that the row delete deletes`);
   if (share) run.need('root');
   for (const mix of run.options.reuse) {
     await run.compare(`the file, ${mix}`, await run.builds(), (build) =>
@@ -99,6 +108,12 @@ async function play(run: RunOf<typeof DEFAULTS>): Promise<void> {
     const ofRow = samples.map((all) => all.map((round) => round.get(row) ?? {}));
     run.record(ROWS[row], subjects, ofRow);
     if (share && sizes.length > 1) judgeGrowth(row, ofRow);
+    if (vs.length > 0 && statements.includes(row)) {
+      const secondsOf = (at: number) =>
+        median((ofRow.at(at) ?? []).map((one) => one['seconds'] ?? 0));
+      const what = `${ROWS[row]}, time ÷ that of MongoDB (aim 1)`;
+      run.targets.atMost(what, secondsOf(0) / secondsOf(-1), STATEMENT_FACTOR_MAX, '', 2);
+    }
   }
   if (rows.includes('batches') && rows.includes('restore')) {
     const secondsOf = (row: Row) =>
@@ -162,7 +177,8 @@ async function play(run: RunOf<typeof DEFAULTS>): Promise<void> {
       console.log(`${name}: ${ROWS[row]} took ${sample['seconds']?.toFixed(1)} s`);
       measured.set(row, sample);
       const found = await round.count(row);
-      if (found !== items) giveUp(`${name}: ${ROWS[row]} has ${found} of ${items} items`);
+      const due = row === 'erase' ? 0 : items;
+      if (found !== due) giveUp(`${name}: ${ROWS[row]} has ${found} items, and not ${due}`);
     }
     await round.end();
     rmSync(directory, { recursive: true });

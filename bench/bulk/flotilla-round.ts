@@ -1,6 +1,7 @@
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { quiet } from '../harness/proc.ts';
+import { run } from '../harness/processes.ts';
 import type { Build } from '../harness/run.ts';
 import { Cluster, untilBalanced } from '../systems/cluster.ts';
 import { giveEqualShares, STAYS_WARM } from '../systems/equal-shares.ts';
@@ -31,6 +32,8 @@ const RESULTS: Readonly<Record<Row, readonly [table: string, index?: string]>> =
   archive: [RESTORED],
   export: [RESTORED],
   reimport: [REIMPORTED],
+  update: [TABLE],
+  erase: [TABLE],
 };
 
 export interface Bucket {
@@ -74,6 +77,11 @@ export async function startFlotillaRound(
     await quiet(cluster.pids);
     giveEqualShares(cluster.pids, share);
   }
+  const sql = (statement: string) => {
+    const endpoint = cluster.access.endpointOf(cluster.ports[0] ?? 0);
+    const command = [join(build.tree, 'dist/cli/main.js'), 'sql', statement, '--yes'];
+    return run(process.execPath, [...command, '--endpoint', endpoint], {}, directory);
+  };
   return {
     get pids() {
       return cluster.pids;
@@ -88,6 +96,8 @@ export async function startFlotillaRound(
       index: () => operator.addIndex(TABLE, INDEXED),
       restore: () => operator.restore(TABLE, RESTORED),
       delete: () => operator.deleteTable(TABLE),
+      update: () => sql(`UPDATE ${TABLE} SET region = 'eu' WHERE region IS MISSING`),
+      erase: () => sql(`DELETE FROM ${TABLE} WHERE email IS NOT MISSING`),
       ...transfersOf(cluster, operator, RESTORED, input.items),
     },
     neighbour: () => cluster.client.ask('PutItem', { TableName: NEIGHBOUR, Item: NEIGHBOUR_ITEM }),
@@ -98,7 +108,11 @@ export async function startFlotillaRound(
       if (!keepsRunning) await cluster.start();
       if (share) await printSpread(cluster, RESULTS[row].join('/'));
       const [TableName, IndexName] = RESULTS[row];
-      const scan = { TableName, IndexName, Select: 'COUNT' };
+      const isUpdated = row === 'update' && {
+        FilterExpression: 'attribute_exists(#r)',
+        ExpressionAttributeNames: { '#r': 'region' },
+      };
+      const scan = { TableName, IndexName, Select: 'COUNT', ...isUpdated };
       const found = await patiently(() => cluster.client.count(scan, 0));
       if (share) await untilBalanced(cluster);
       return found;

@@ -104,6 +104,21 @@ export async function startMongoDbRound(
           ...[`--nsFrom=${DATABASE}.${COLLECTION}`, `--nsTo=${DATABASE}.${RESTORED}`],
         ]),
       delete: () => database.command({ drop: COLLECTION }),
+      // These are the commands that updateMany and deleteMany send.
+      update: () =>
+        database.command({
+          update: COLLECTION,
+          updates: [
+            { q: { region: { $exists: false } }, u: { $set: { region: 'eu' } }, multi: true },
+          ],
+          writeConcern: { w: 'majority' },
+        }),
+      erase: () =>
+        database.command({
+          delete: COLLECTION,
+          deletes: [{ q: { email: { $exists: true } }, limit: 0 }],
+          writeConcern: { w: 'majority' },
+        }),
     },
     async flush() {
       // When all members have acknowledged this write, they have everything before it.
@@ -118,7 +133,7 @@ export async function startMongoDbRound(
       // The last member is the new one after a replacement. Without a query, it would answer from its statistics.
       const { n } = await (clients.at(-1) ?? first).db(DATABASE).command<{ n: number }>({
         count: row === 'restore' || row === 'delete' ? RESTORED : COLLECTION,
-        query: { email: { $gte: '' } },
+        query: { email: { $gte: '' }, ...(row === 'update' && { region: 'eu' }) },
         ...(row === 'index' && { hint: INDEX }),
       });
       return n;

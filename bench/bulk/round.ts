@@ -12,9 +12,14 @@ export const ROWS = {
   archive: 'first copy for point-in-time recovery',
   export: 'export',
   reimport: 'ImportTable of that export',
+  update: 'an UPDATE of all items',
+  erase: 'a DELETE of all items',
 };
 
-/** MongoDB has only these rows, and they run unless `--rows` names others. */
+/** They change the imported table. */
+export const STATEMENTS = ['update', 'erase'] as const;
+
+/** These rows run unless `--rows` names others. MongoDB has only these and the statements. */
 export const USUAL = ['import', 'backup', 'replace', 'index', 'restore', 'delete'] as const;
 
 export type Row = keyof typeof ROWS;
