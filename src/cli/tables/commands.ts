@@ -3,7 +3,7 @@ import { assignments, lazily, wholeNumber } from '../options/arguments.ts';
 import type { CommandWithExample } from '../options/help.ts';
 import { valueList } from '../options/values.ts';
 import { patienceOption } from '../transfer/commands.ts';
-import { addApiFlags } from '../transfer/endpoint-flags.ts';
+import { addApiFlags, addClusterOrAwsFlags } from '../transfer/endpoint-flags.ts';
 
 /** The parts of a template that `apply` can do without. */
 const OPTIONAL: readonly string[] = [
@@ -83,8 +83,9 @@ export function addTableCommands(program: CommandWithExample): void {
     .example('flotilla tables')
     .option('--json', 'print JSON')
     .action(lazily(async () => (await import('./tables.ts')).listTables));
-  addSessionFlags(program.command('sql'))
-    .description('run a statement of PartiQL, and print all pages of its result')
+  addClusterOrAwsFlags(program.command('sql'))
+    .addOption(patienceOption())
+    .description('run a statement of PartiQL, which may update or delete many items')
     .example(`flotilla sql 'SELECT * FROM orders'`)
     .argument('<statement>', 'SELECT, INSERT, UPDATE or DELETE; - reads it from standard input')
     .option(
@@ -94,6 +95,13 @@ export function addTableCommands(program: CommandWithExample): void {
     )
     .option('--limit <n>', 'print at most this many items', wholeNumber(1, Number.MAX_SAFE_INTEGER))
     .option('--consistent', 'read consistently')
+    .option('--yes', 'run an UPDATE or DELETE without the whole key, instead of a preview')
+    .option(
+      '--max-units <n>',
+      'the capacity units that it may use each second',
+      wholeNumber(1, 1e9),
+    )
+    .option('--state <file>', 'file of its progress (default: flotilla-sql-TABLE-HASH.json)')
     .addOption(
       new Option('--format <name>', 'a grid, or JSON lines with plain or typed values')
         .choices(['grid', 'jsonl', 'dynamodb-json'])

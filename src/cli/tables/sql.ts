@@ -8,28 +8,28 @@ import {
   isRefusal,
   isTransient,
 } from '../../tools/client/index.ts';
-import { type Members, plainText, writeItems } from '../../tools/formats/index.ts';
+import { type Members, writeItems } from '../../tools/formats/index.ts';
 import { itemOf } from '../../tools/transfer/index.ts';
 import { Failure } from '../output/fail.ts';
 import { printData, printPage } from '../output/print.ts';
 import { pluralized } from '../output/progress.ts';
-import { clipped, table } from '../output/table.ts';
 import { type ClusterFlags, INTERRUPTED, Session } from '../transfer/session.ts';
+import type { ManyItemsFlags } from './change-many.ts';
+import { gridOf } from './grid.ts';
 
 /** A longer result is printed as several grids, so that memory does not grow with it. */
 const GRID_ROWS_MAX = 1_000;
 const GRID_BYTES_MAX = 8 * 1024 * 1024;
 /** Items with different attributes leave most cells empty, and those are padded. */
 const GRID_CELLS_MAX = 100_000;
+const LACKS_KEY = /does not contain a mandatory equality on all key attributes/;
 
-interface SqlFlags extends ClusterFlags {
-  readonly values?: readonly Members[];
-  readonly limit?: number;
+interface SqlFlags extends ClusterFlags, ManyItemsFlags {
   readonly consistent?: boolean;
   readonly format: 'grid' | 'jsonl' | 'dynamodb-json';
 }
 
-/** `flotilla sql`. Only items go to standard output. */
+/** `flotilla sql`. Only items, and the result of a statement for many items, go to standard output. */
 export async function sql(given: string, flags: SqlFlags): Promise<void> {
   const Statement = (given === '-' ? await statementIn(process.stdin) : given).trim();
   const input = {
@@ -40,7 +40,7 @@ export async function sql(given: string, flags: SqlFlags): Promise<void> {
   const format = flags.json ? 'jsonl' : flags.format;
   const isSelect = isRead('ExecuteStatement', JSON.stringify(input));
   let mayHaveWritten = false;
-  const work = async (api: ApiClient, session: Session) => {
+  const runAsItIs = async (api: ApiClient, session: Session) => {
     session.stop.signal.throwIfAborted();
     mayHaveWritten = !isSelect;
     let count = 0;
@@ -48,7 +48,7 @@ export async function sql(given: string, flags: SqlFlags): Promise<void> {
     let bytes = 0;
     const columns = new Set<string>();
     const printGrid = async () => {
-      printPage(`${count > rows.length ? '\n' : ''}${gridOf([...columns], rows)}`);
+      printPage(`${count > rows.length ? '\n' : ''}${gridOf(rows)}`);
       // The next page waits for the reader.
       await printData('');
       [rows, bytes] = [[], 0];
@@ -74,6 +74,14 @@ export async function sql(given: string, flags: SqlFlags): Promise<void> {
     if (format === 'grid')
       session.notice(count > 0 || isSelect ? pluralized(count, 'item') : 'done');
   };
+  // The API decides what a whole key is, so that such a statement needs no further request or right.
+  const work = (api: ApiClient, session: Session) =>
+    runAsItIs(api, session).catch(async (error: unknown) => {
+      if (!isRefusal(error, 'Validation') || !LACKS_KEY.test(errorSummary(error))) throw error;
+      mayHaveWritten = false;
+      const { changeMany } = await import('./change-many.ts');
+      await changeMany(api, session, Statement, flags, format !== 'grid');
+    });
   await Session.onCluster(flags, work, (error) => {
     const isOpen = mayHaveWritten && (error === INTERRUPTED || isTransient(error));
     const reason = errorSummary(error);
@@ -131,17 +139,4 @@ async function statementIn(input: NodeJS.ReadableStream): Promise<string> {
       'the statement is not in UTF-8, or in UTF-16 with a byte order mark: save it as UTF-8',
     );
   }
-}
-
-function gridOf(columns: readonly string[], items: readonly Item[]): string {
-  const cellOf = (item: Item, name: string) => {
-    const value = item.get(name);
-    if (!value) return '';
-    const text = value.type === 'S' && value.value !== '' ? value.value : plainText(value);
-    return process.stdout.isTTY ? clipped(text) : text;
-  };
-  return table(
-    columns,
-    items.map((item) => columns.map((name) => cellOf(item, name))),
-  );
 }

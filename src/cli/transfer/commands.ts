@@ -3,6 +3,7 @@ import type { ColumnType } from '../../tools/formats/index.ts';
 import { SAFEGUARDS, type Safeguard } from '../../tools/transfer/portable.ts';
 import { durationOption, endpoint, lazily, timeOr, wholeNumber } from '../options/arguments.ts';
 import type { CommandWithExample } from '../options/help.ts';
+import { valueList } from '../options/values.ts';
 import { addApiFlags, addClusterOrAwsFlags } from './endpoint-flags.ts';
 import { addFilterFlags } from './filter-flags.ts';
 import type { KeyFlag } from './import.ts';
@@ -148,6 +149,8 @@ export function addTransferCommands(program: CommandWithExample): void {
       '--yes',
       'write the items, for two exact times; the exit code is 1 if one cannot be put back',
     )
+    .option('--statement <text>', 'only the changes of this UPDATE or DELETE of flotilla sql')
+    .option('--parameters <json>', 'the --values of that statement', valueList)
     .option('--state <file>', 'file of the progress (default: flotilla-undo-TABLE.json)');
   common(addFilterFlags(undo)).action(lazily(async () => (await import('./undo.ts')).undoChanges));
 

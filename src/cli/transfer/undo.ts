@@ -1,5 +1,6 @@
 import { timeText } from '../../cluster/backups/index.ts';
 import { type ApiClient, errorSummary } from '../../tools/client/index.ts';
+import type { Members } from '../../tools/formats/index.ts';
 import {
   Table,
   TableReplaced,
@@ -7,6 +8,7 @@ import {
   type UndoStep,
   undo,
 } from '../../tools/transfer/index.ts';
+import { Statement } from '../many-items/statement.ts';
 import { fail } from '../output/fail.ts';
 import { print, printJson } from '../output/print.ts';
 import { pluralized } from '../output/progress.ts';
@@ -21,6 +23,8 @@ export interface GivenTime<Time> {
 interface UndoFlags extends ClusterFlags, FilterFlags {
   readonly from: GivenTime<number>;
   readonly to: GivenTime<number | 'now'>;
+  readonly statement?: string;
+  readonly parameters?: readonly Members[];
   readonly yes?: boolean;
   readonly state?: string;
 }
@@ -34,6 +38,7 @@ export async function undoChanges(name: string, flags: UndoFlags): Promise<void>
     fail(
       '--yes needs exact times, since a repetition would otherwise undo later writes. Leave out --yes for a preview, which prints them',
     );
+  if (flags.parameters && flags.statement === undefined) fail('--parameters needs --statement');
   const period = {
     from: from.time,
     to: to.time === 'now' ? undefined : to.time,
@@ -43,8 +48,12 @@ export async function undoChanges(name: string, flags: UndoFlags): Promise<void>
   const work = async (api: ApiClient, session: Session) => {
     const table = await Table.find(api, name);
     if (!table) throw new Error(`there is no table ${name}`);
+    const statement =
+      flags.statement === undefined ? undefined : new Statement(flags.statement, flags.parameters);
+    if (statement && statement.table !== name) throw new Error(`the statement is not for ${name}`);
     const counts = await undo(table, {
       period,
+      statement,
       isPreview: !yes,
       progressFile: state,
       onBegin(first, end, isResumed) {

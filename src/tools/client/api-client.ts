@@ -117,6 +117,15 @@ export class ApiClient {
     return new ApiClient(this.#transport, { ...this.retries, attemptsMax: 1 }, this.#host);
   }
 
+  /** A client on the same connections that also tells `watch` of each error after which it repeats a call. */
+  watched(watch: (error: Error) => void): ApiClient {
+    const onRetry = (error: Error) => {
+      watch(error);
+      this.retries.onRetry?.(error);
+    };
+    return new ApiClient(this.#transport, { ...this.retries, onRetry }, this.#host);
+  }
+
   /** The pauses for something that takes several calls. */
   backoff(): Backoff {
     return new Backoff(this.retries, this.#host);

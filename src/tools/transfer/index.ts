@@ -1,5 +1,5 @@
 /**
- * Moves items between files and tables, and between two endpoints: `flotilla import`, `export`, `undo` and `migrate`. It uses only
+ * Moves items between files and tables, and between two endpoints: `flotilla import`, `export`, `undo` and `migrate`, and the many writes of `sql`. It uses only
  * the DynamoDB API, except for the changes in an archive and their undo (`changes.ts`), and never runs in a node.
  *
  * In: clients, names of tables, and paths. Out: items in a table or a file, a `status` that can be read at any time, and a result.
@@ -9,6 +9,7 @@
  *
  * Begin with `import/import.ts`, `export.ts` or `migrate/table-migration.ts`.
  */
+export { BulkWrite, type Search } from './bulk-write.ts';
 export { Export, type ExportOptions } from './export.ts';
 export { readSaved, replaceFile } from './files.ts';
 export { Import, type ImportOptions, type Problem } from './import/import.ts';

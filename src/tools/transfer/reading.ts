@@ -1,6 +1,6 @@
 import { forEach } from '../client/index.ts';
 import { type Members, membersOf, objectsOf } from '../formats/index.ts';
-import type { ReadLimit } from './read-limit.ts';
+import type { CapacityLimit } from './capacity-limit.ts';
 import type { Table } from './table.ts';
 
 const BATCH_KEYS_MAX = 100;
@@ -15,24 +15,40 @@ export interface Page {
   readonly next: Cursor;
 }
 
+/** The operation that reads a segment, and the members of its input that choose the segment. */
+export type SegmentRead = readonly [operation: string, input: object];
+
 export function startOfScan(segments: number): Cursor[] {
   return Array.from({ length: segments }, () => 'start');
 }
 
-/** Scans a table with one segment for each cursor, and consistently unless `input` says otherwise. Each segment reads one page ahead. */
+/**
+ * Scans a table with one segment for each cursor, and consistently unless `input` says otherwise. Each segment reads one page ahead.
+ * With `queries`, each segment is one of these.
+ */
 export async function* pagesOf(
   table: Table,
   cursors: readonly Cursor[],
   input: object = {},
-  limit?: ReadLimit,
+  limit?: CapacityLimit,
+  queries?: readonly SegmentRead[],
 ): AsyncGenerator<Page> {
   const reading: Promise<Page>[] = [];
   const read = (cursor: Cursor, segment: number) => {
     if (cursor === 'end') return;
     const ExclusiveStartKey = cursor === 'start' ? undefined : cursor;
-    const place = { Segment: segment, TotalSegments: cursors.length, ExclusiveStartKey };
+    const [operation, place] = queries?.[segment] ?? [
+      'Scan',
+      { Segment: segment, TotalSegments: cursors.length },
+    ];
     const scan = (more?: object) =>
-      table.call('Scan', { ConsistentRead: true, ...input, ...place, ...more });
+      table.call(operation, {
+        ConsistentRead: true,
+        ...input,
+        ...place,
+        ExclusiveStartKey,
+        ...more,
+      });
     const page = (limit ? limit.scan(scan) : scan()).then(
       ({ Items, LastEvaluatedKey: last }): Page => ({
         segment,
@@ -76,7 +92,7 @@ export async function readEach(
   keys: readonly string[],
   input: object,
   take: (found: ReadonlyMap<string, Members | undefined>) => void | Promise<void>,
-  limit?: ReadLimit,
+  limit?: CapacityLimit,
 ): Promise<void> {
   const batches = Array.from({ length: Math.ceil(keys.length / BATCH_KEYS_MAX) }, (_, i) =>
     keys.slice(i * BATCH_KEYS_MAX, (i + 1) * BATCH_KEYS_MAX),
@@ -92,7 +108,7 @@ export async function readEach(
         return table.client.call('BatchGetItem', { ...more, RequestItems });
       };
       const { Responses, UnprocessedKeys } = await (limit
-        ? limit.get(left.length, get)
+        ? limit.batch(left.length, get)
         : get(left.length));
       const found = new Map<string, Members | undefined>(asked.map((key) => [key, undefined]));
       for (const item of objectsOf(membersOf(Responses)[table.name]))

@@ -1,6 +1,6 @@
 import { rm } from 'node:fs/promises';
 import { invariant } from '../../base/invariant/index.ts';
-import { type AttributeValue, equalValues } from '../../state/item/index.ts';
+import { type AttributeValue, equalValues, type Item } from '../../state/item/index.ts';
 import { type ApiRefusal, forEach, isRefusal } from '../client/index.ts';
 import type { Members } from '../formats/index.ts';
 import { type ChangeRecord, changePages, ownCall, type Period } from './changes.ts';
@@ -26,9 +26,17 @@ export interface UndoStep {
   readonly reason?: string;
 }
 
+interface UndoneStatement {
+  /** The statement with its values. */
+  readonly text: string;
+  authorOf(before: Item | undefined, after: Item | undefined): 'statement' | 'others' | 'both';
+}
+
 export interface UndoOptions {
   /** Only a preview may leave its end open. */
   readonly period: Period;
+  /** With it, only the changes of this statement are undone. An item that others have also written in the period is a conflict. */
+  readonly statement?: UndoneStatement | undefined;
   /** A preview writes nothing, and only reads the file. */
   readonly isPreview: boolean;
   readonly progressFile: string;
@@ -42,6 +50,7 @@ export interface UndoOptions {
 interface SavedRun extends Period {
   readonly format: typeof FORMAT;
   readonly table: string;
+  readonly statement?: string | undefined;
   readonly next: string | undefined;
   readonly counts: UndoCounts;
   /** Only the files of 0.8.0 and 0.9.0 outlast their runs. */
@@ -63,7 +72,7 @@ const NONE: UndoCounts = {
  * that a repetition undoes no later write, with or without the file.
  */
 export async function undo(table: Table, options: UndoOptions): Promise<UndoCounts> {
-  const { period, isPreview, progressFile, onBegin, onStep, notice } = options;
+  const { period, statement, isPreview, progressFile, onBegin, onStep, notice } = options;
   invariant(isPreview || period.to !== undefined, 'an undo writes up to an end that moves');
   const resumed = await interruptedRun(table, options);
   const counts = { ...(resumed?.counts ?? NONE) };
@@ -71,12 +80,28 @@ export async function undo(table: Table, options: UndoOptions): Promise<UndoCoun
   for await (const page of changePages(table, period, notice, next)) {
     if (!hasBegun) onBegin(period.from, page.to, resumed !== undefined);
     hasBegun = true;
-    const run: SavedRun = { format: FORMAT, ...period, table: table.identity, next, counts };
+    const run: SavedRun = {
+      format: FORMAT,
+      ...period,
+      table: table.identity,
+      statement: statement?.text,
+      next,
+      counts,
+    };
     if (!isPreview) await replaceFile(progressFile, JSON.stringify(run));
     await forEach(page.records, IN_FLIGHT_MAX, async (record) => {
       table.client.retries.stopping?.throwIfAborted();
       await table.checkSameIfDue();
-      const step = await (isPreview ? preview : putBack)(table, record);
+      const { OldImage, NewImage, Keys: key } = record;
+      const author = statement?.authorOf(
+        OldImage && itemOf(OldImage),
+        NewImage && itemOf(NewImage),
+      );
+      if (author === 'others') return;
+      const step: UndoStep =
+        author === 'both'
+          ? { action: 'conflict', key, reason: 'written by others in the period' }
+          : await (isPreview ? preview : putBack)(table, record);
       counts[step.action]++;
       onStep(step);
     });
@@ -90,7 +115,7 @@ export async function undo(table: Table, options: UndoOptions): Promise<UndoCoun
 /** The run that this one continues. Rejects if the file has another one, which would be forgotten half done. */
 async function interruptedRun(
   table: Table,
-  { progressFile, period, isPreview, notice }: UndoOptions,
+  { progressFile, period, statement, isPreview, notice }: UndoOptions,
 ): Promise<SavedRun | undefined> {
   const saved = await readSaved<SavedRun>(progressFile, FORMAT);
   if (!saved || saved.hasEnded) return undefined;
@@ -98,6 +123,7 @@ async function interruptedRun(
     `--from ${new Date(from).toISOString()} --to ${new Date(to).toISOString()}`;
   const isSame =
     table.is(saved.table) &&
+    saved.statement === statement?.text &&
     timesOf(saved) === timesOf(period) &&
     JSON.stringify(saved.filter) === JSON.stringify(period.filter);
   if (isSame) return isPreview ? undefined : saved;

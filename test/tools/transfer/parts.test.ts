@@ -1,9 +1,9 @@
 import { appendFileSync, readdirSync } from 'node:fs';
 import { expect, test } from 'vitest';
+import { CapacityLimit } from '../../../src/tools/transfer/capacity-limit.ts';
 import { Duplicates } from '../../../src/tools/transfer/import/duplicates.ts';
 import { readCapacityOf } from '../../../src/tools/transfer/migrate/schema.ts';
 import { Spool } from '../../../src/tools/transfer/migrate/spool.ts';
-import { ReadLimit } from '../../../src/tools/transfer/read-limit.ts';
 import type { Table } from '../../../src/tools/transfer/table.ts';
 import { Shell } from './support.ts';
 
@@ -54,7 +54,7 @@ test.each([
     const pause = async (ms: number) => {
       now += ms;
     };
-    const limit = new ReadLimit(rate, new AbortController().signal, { now: () => now, pause });
+    const limit = new CapacityLimit(rate, new AbortController().signal, { now: () => now, pause });
     const page = async (more: { Limit?: number }) => {
       const count = Math.min(Number(more.Limit), Math.ceil(2 ** 20 / bytes));
       const CapacityUnits = Math.ceil((count * bytes) / 4_096);

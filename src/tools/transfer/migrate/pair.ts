@@ -2,7 +2,7 @@ import { Semaphore } from '../../../base/budgets/index.ts';
 import { equalValues } from '../../../state/item/index.ts';
 import { type ApiRefusal, BatchWriter, deleteOf, isRefusal, putOf } from '../../client/index.ts';
 import type { Members } from '../../formats/index.ts';
-import type { ReadLimit } from '../read-limit.ts';
+import type { CapacityLimit } from '../capacity-limit.ts';
 import { type Cursor, onlyKeys, type Page, pagesOf, readEach } from '../reading.ts';
 import { itemOf, type Table } from '../table.ts';
 import type { Indexes } from './indexes.ts';
@@ -18,11 +18,11 @@ export class Pair {
   readonly indexes: Indexes;
   readonly #writer: BatchWriter;
   /** The rate limit for all reads of the source. */
-  readonly #limit: ReadLimit | undefined;
+  readonly #limit: CapacityLimit | undefined;
   /** Items that were refused are written one at a time, since they may change the indexes. */
   readonly #turn = new Semaphore(1);
 
-  constructor(source: Table, target: Table, indexes: Indexes, limit: ReadLimit | undefined) {
+  constructor(source: Table, target: Table, indexes: Indexes, limit: CapacityLimit | undefined) {
     this.source = source;
     this.target = target;
     this.indexes = indexes;

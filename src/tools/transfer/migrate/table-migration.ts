@@ -1,8 +1,8 @@
 import { performance } from '../../../platform/timers/index.ts';
 import { type ApiClient, errorSummary, pause } from '../../client/index.ts';
 import { createTableInputOf, setSettings } from '../../tables/index.ts';
+import { CapacityLimit } from '../capacity-limit.ts';
 import type { Safeguard } from '../portable.ts';
-import { ReadLimit } from '../read-limit.ts';
 import { type Cursor, hasItems, type Page, startOfScan } from '../reading.ts';
 import { Table } from '../table.ts';
 import { Census } from './census.ts';
@@ -431,11 +431,11 @@ function failSettings(error: unknown): never {
 function readLimitOf(
   source: Table,
   { readUnitsMax, stopping, notice }: TableOptions,
-): ReadLimit | undefined {
+): CapacityLimit | undefined {
   const capacity = readCapacityOf(source) ?? Number.POSITIVE_INFINITY;
   const units = readUnitsMax ?? READ_SHARE * capacity;
   if (units === Number.POSITIVE_INFINITY) return undefined;
   if (readUnitsMax === undefined)
     notice(`using ${units} of its ${capacity} read units a second; --max-read-units changes that`);
-  return new ReadLimit(units, stopping);
+  return new CapacityLimit(units, stopping);
 }

@@ -13,8 +13,8 @@ const WAIT_MS_MAX = 100;
 const WITH_UNITS = { ReturnConsumedCapacity: 'TOTAL' };
 const REAL_TIME = { now: performance.now, pause };
 
-/** Keeps the reads of a table to a number of read units a second. A request is made small enough to cost about the units of one second. */
-export class ReadLimit {
+/** Keeps the pages and batches of a table to a number of capacity units a second. A request is made small enough to cost about the units of one second. */
+export class CapacityLimit {
   readonly #rate: number;
   readonly #stopping: AbortSignal;
   readonly #time: typeof REAL_TIME;
@@ -23,7 +23,7 @@ export class ReadLimit {
   /** The units that a request should cost. A scan of one item costs a whole unit, so that only two leave room to grow. */
   readonly #aim: number;
   /** The number of items for the next request of each kind. */
-  readonly #counts = { scan: 1, get: 1 };
+  readonly #counts = { scan: 1, batch: 1 };
 
   constructor(unitsPerSecond: number, stopping: AbortSignal, time = REAL_TIME) {
     this.#rate = unitsPerSecond;
@@ -39,20 +39,21 @@ export class ReadLimit {
     const Limit = this.#counts.scan;
     const output = await call({ ...WITH_UNITS, Limit });
     const items = objectsOf(output['Items']);
-    this.#settle('scan', items.length, unitsIn(output['ConsumedCapacity']) ?? unitsOf(items));
+    const read = Number(output['ScannedCount'] ?? items.length);
+    this.#settle('scan', read, unitsIn(output['ConsumedCapacity']) ?? unitsOf(items));
     return output;
   }
 
-  /** `call` must ask for only `count` of the keys. */
-  async get(
+  /** `call` must read or write only `count` of the keys. */
+  async batch(
     keys: number,
     call: (count: number, more: object) => Promise<Members>,
   ): Promise<Members> {
     await this.#reserve();
-    const count = Math.min(keys, this.#counts.get);
+    const count = Math.min(keys, this.#counts.batch);
     const output = await call(count, WITH_UNITS);
     const units = unitsIn(objectsOf(output['ConsumedCapacity'])[0]);
-    this.#settle('get', count, units ?? Math.max(count, unitsOf(output['Responses'])));
+    this.#settle('batch', count, units ?? Math.max(count, unitsOf(output['Responses'])));
     return output;
   }
 
@@ -71,7 +72,7 @@ export class ReadLimit {
     });
   }
 
-  #settle(kind: 'scan' | 'get', items: number, units: number): void {
+  #settle(kind: 'scan' | 'batch', items: number, units: number): void {
     this.#bucket.tokens += this.#aim - units;
     const fitting = Math.max(1, Math.floor(items * Math.min(GROWTH_MAX, this.#aim / units)));
     // A last page may be short, and then says little about a full one.
