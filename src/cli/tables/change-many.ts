@@ -68,9 +68,12 @@ export async function changeMany(
   });
   const { status } = running;
   const all = statement.where.terms.length === 0 ? ', which is all of them' : '';
-  session.showProgress(() =>
-    yes ? `${pluralized(status.changed, 'item')} ${verb}` : `${status.matched} found so far`,
-  );
+  const expected = search.queries ? 0 : Number(table.description['ItemCount']);
+  session.showProgress(() => {
+    const whole = expected > status.read ? ` of about ${expected}` : '';
+    const done = yes ? `${status.changed} ${verb}` : `${status.matched} found`;
+    return `${pluralized(status.read, 'item')}${whole} read, ${done}`;
+  });
   if (!yes) {
     const sample = await running.preview(Math.min(limit, SAMPLE_ITEMS_MAX));
     const { matched } = status;

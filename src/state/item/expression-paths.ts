@@ -70,9 +70,13 @@ export function namesInUpdate(update: Update): string[] {
 
 /** Every document path that an update reads or changes. */
 export function pathsInUpdate(update: Update): Path[] {
-  return update.flatMap((action) =>
-    action.kind === 'set' ? [action.path, ...pathsIn(action.value)] : [action.path],
-  );
+  // Each replica asks this for every update, and `flatMap` is several times slower.
+  const paths: Path[] = [];
+  for (const action of update) {
+    paths.push(action.path);
+    if (action.kind === 'set') paths.push(...pathsIn(action.value));
+  }
+  return paths;
 }
 
 function pathsIn(value: SetValue): Path[] {

@@ -65,7 +65,7 @@ interface SavedRun {
 
 /** Runs one statement for each item of a search. The keys of a page are saved before they are written, so that no kill spoils the counts (M7). */
 export class BulkWrite {
-  readonly status = { matched: 0, changed: 0, skipped: 0, failed: 0 };
+  readonly status = { read: 0, matched: 0, changed: 0, skipped: 0, failed: 0 };
   /** Whether the progress file has this run. */
   canResume = false;
   readonly #table: Table;
@@ -119,17 +119,9 @@ export class BulkWrite {
     const open = new Set<readonly Members[]>();
     const writing: Promise<void>[] = [];
     let savedAt = 0;
+    const head = { format: FORMAT, job, way: search.way, from } as const;
     const save = async () => {
-      const { way } = search;
-      const run: SavedRun = {
-        format: FORMAT,
-        job,
-        way,
-        from,
-        cursors,
-        counts,
-        open: [...open].flat(),
-      };
+      const run: SavedRun = { ...head, cursors, counts, open: [...open].flat() };
       await replaceFile(progressFile, JSON.stringify(run));
       [savedAt, this.canResume] = [performance.now(), true];
     };
@@ -169,6 +161,7 @@ export class BulkWrite {
     const keyOf = (item: Members) => Object.fromEntries(keyNames.map((name) => [name, item[name]]));
     for await (const page of pagesOf(this.#table, cursors, input, this.#limit, queries)) {
       cursors[page.segment] = page.next;
+      this.status.read += page.read;
       yield page.items.filter(matches).map(keyOf);
     }
   }
@@ -200,14 +193,12 @@ export class BulkWrite {
       let sent: Members[] = [];
       const send = async (count: number, more: object = {}) => {
         this.#stopping.throwIfAborted();
+        await this.#table.checkSameIfDue();
         sent = left.splice(0, count);
         const members = sent.map(
           (key) => `${this.#head}${keyNames.map((one) => JSON.stringify(key[one]))}]}`,
         );
-        const input = JSON.stringify({ ...more, Statements: [] }).replace(
-          '[]',
-          () => `[${members}]`,
-        );
+        const input = `${JSON.stringify({ ...more, Statements: [] }).slice(0, -2)}${members}]}`;
         const began = performance.now();
         const output = await client.call('BatchExecuteStatement', input).catch((error: unknown) => {
           if (!(error instanceof OutcomeUnknownError)) throw error;
@@ -235,7 +226,6 @@ export class BulkWrite {
       if (again.length === 0) continue;
       left.push(...again.map(({ key }) => key as Members));
       isInDoubt ||= again.some(({ Code }) => Code === NO_RESPONSE.Code);
-      await this.#table.checkSameIfDue();
       if (!(await backoff.pause()))
         throw new Error(`${again[0]?.['Code']}: ${again[0]?.['Message']}`);
     }
@@ -256,16 +246,13 @@ export class BulkWrite {
   /** A time of the archive between all writes so far and all later ones. Undefined if the table has no recovery, or this key cannot use it. */
   async #present(): Promise<number | undefined> {
     try {
-      const { ContinuousBackupsDescription: all } = await this.#table.call(
-        'DescribeContinuousBackups',
-      );
-      const recovery = membersOf(membersOf(all)['PointInTimeRecoveryDescription']);
+      const backups = await this.#table.call('DescribeContinuousBackups');
+      const all = membersOf(backups['ContinuousBackupsDescription']);
+      const recovery = membersOf(all['PointInTimeRecoveryDescription']);
       if (recovery['PointInTimeRecoveryStatus'] !== 'ENABLED') return undefined;
       const input = { ExportFromTime: recovery['LatestRestorableDateTime'] ?? 0, Limit: 1 };
-      return (
-        1000 *
-        (await ownCall<{ ExportToTime: number }>(this.#table, 'ListChanges', input)).ExportToTime
-      );
+      const page = await ownCall<{ ExportToTime: number }>(this.#table, 'ListChanges', input);
+      return 1000 * page.ExportToTime;
     } catch (error) {
       this.#options.notice(`the times for an undo are not known: ${errorSummary(error)}`);
       return undefined;

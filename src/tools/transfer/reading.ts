@@ -12,6 +12,8 @@ export type Cursor = Members | 'start' | 'end';
 export interface Page {
   readonly segment: number;
   readonly items: readonly Members[];
+  /** The number of items before the filter. */
+  readonly read: number;
   readonly next: Cursor;
 }
 
@@ -50,9 +52,10 @@ export async function* pagesOf(
         ...more,
       });
     const page = (limit ? limit.scan(scan) : scan()).then(
-      ({ Items, LastEvaluatedKey: last }): Page => ({
+      ({ Items, ScannedCount, LastEvaluatedKey: last }): Page => ({
         segment,
         items: objectsOf(Items),
+        read: Number(ScannedCount ?? 0),
         next: last ? membersOf(last) : 'end',
       }),
     );

@@ -250,6 +250,16 @@ describe('in one process', () => {
     expect(existsSync(state)).toBe(false);
   });
 
+  test('a table that is deleted meanwhile ends the command', async () => {
+    const { name, write } = await scene(1);
+    const proxy = await batchesThrough(async () => {
+      await client.call('DeleteTable', { TableName: name });
+      return 'pass' as const;
+    });
+    const result = await write('DELETE FROM $T', {}, proxy);
+    expect(result).toEqual({ code: 1, stderr: expect.stringContaining('deleted meanwhile') });
+  });
+
   test('--max-units makes pages and batches small', async () => {
     const { write } = await scene(6);
     const sizes: unknown[] = [];
