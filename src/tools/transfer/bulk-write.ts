@@ -226,6 +226,7 @@ export class BulkWrite {
       if (again.length === 0) continue;
       left.push(...again.map(({ key }) => key as Members));
       isInDoubt ||= again.some(({ Code }) => Code === NO_RESPONSE.Code);
+      if (again.some(({ Code }) => Code === 'ResourceNotFound')) await this.#table.checkSame();
       if (!(await backoff.pause()))
         throw new Error(`${again[0]?.['Code']}: ${again[0]?.['Message']}`);
     }
