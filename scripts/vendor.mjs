@@ -15,6 +15,13 @@ const BUNDLES = {
   ],
   commander: ['commander'],
   jose: ['jose'],
+  parquet: [
+    'hyparquet',
+    'hyparquet/src/assemble.js',
+    'hyparquet/src/column.js',
+    'hyparquet/src/convert.js',
+  ],
+  'parquet-writer': ['hyparquet-writer'],
   pino: ['pino'],
   'smol-toml': ['smol-toml'],
   x509: ['reflect-metadata', '@peculiar/x509'],

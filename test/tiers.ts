@@ -75,6 +75,7 @@ export const TIERS: readonly Row[] = [
   [/\.alone$/, 'alone', 'all'],
   // These run the recipes of the manual with other programs. They check no data, and need many tools.
   [/^deploy\/[^.]+\.process$|^process\/tutorial$/, 'process', 'release'],
+  [/^tools\/transfer\/warehouse\.process$/, 'process', 'release'],
   [/^server\/library\/runners\.process$/, 'process', 'release'],
   // These build the releases before the last one, or are variants of process/way-back.
   [/^worlds\/released\.sim$/, 'sim', 'release'],

@@ -196,15 +196,24 @@ it.each(seeds(6))(
     const Limit = random.pick([5, 20, 1_000]);
     const [first, last] = [markAt(random.below(marks.length - 1)), markAt(marks.length - 1)];
     const period = { TableName, ExportFromTime: first.time, ExportToTime: last.time };
-    const listed: Line[] = [];
     await world.until(() => !one.backups.isInDoubt({ time: 0 }), 120_000);
-    let NextToken: string | undefined;
-    do {
-      const page = Object(await one.ok('FlotillaListChanges', { ...period, Limit, NextToken }));
-      listed.push(...page.Records);
-      ({ NextToken } = page);
-    } while (NextToken);
-    expect(byKey(listed)).toEqual(difference(first.state, last.state, 'NEW_AND_OLD_IMAGES'));
+    const listed = async (input: object) => {
+      const lines: Line[] = [];
+      let NextToken: string | undefined;
+      do {
+        const page = Object(await one.ok('FlotillaListChanges', { ...input, Limit, NextToken }));
+        lines.push(...page.Records);
+        ({ NextToken } = page);
+      } while (NextToken);
+      return lines;
+    };
+    expect(byKey(await listed(period))).toEqual(
+      difference(first.state, last.state, 'NEW_AND_OLD_IMAGES'),
+    );
+    // Without a first time, the pages have each item of the instant once (M8).
+    const items = await listed({ TableName, ExportToTime: first.time });
+    expect(new Map(items.map(({ Item }) => [nameOf(Item), Item]))).toEqual(first.state);
+    expect(items).toHaveLength(first.state.size);
     expect(world.failures).toEqual([]);
   },
 );

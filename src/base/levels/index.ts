@@ -17,6 +17,7 @@ export const FEATURES = {
   mandates: [12, 'a restore ends when its caller loses the right to it'],
   'statement-batches': [12, 'the writes of a batch of statements share commands'],
   'dropped-archives': [12, 'the archive of a deleted table can be deleted before it expires'],
+  'listed-items': [12, 'the pages of an archive have the items of an instant, and serve feeds'],
 } as const satisfies Record<string, readonly [FeatureLevel, string]>;
 
 export type Feature = keyof typeof FEATURES;

@@ -31,7 +31,7 @@ export function addTransferCommands(program: CommandWithExample): void {
       .example('flotilla import ships.csv --table ships --create id')
       .argument(
         '<files...>',
-        'CSV, JSON or Ion, also in gzip or zstd; the directory of an export; or -',
+        'CSV, JSON or Ion, also in gzip or zstd; Parquet; the directory of an export; or -',
       )
       .requiredOption('--table <name>', 'name of the table')
       .option(
@@ -104,7 +104,9 @@ export function addTransferCommands(program: CommandWithExample): void {
 
   common(
     addFilterFlags(addClusterOrAwsFlags(program.command('export')))
-      .description('write the items of a table, or its changes between two times, to a file')
+      .description(
+        'write a table, or its changes, to a file or a feed; with point-in-time recovery, as of one instant',
+      )
       .example('flotilla export ships --output ships.json')
       .argument('<table>', 'name of the table')
       .option(
@@ -114,8 +116,8 @@ export function addTransferCommands(program: CommandWithExample): void {
       .addOption(
         new Option(
           '--format <name>',
-          'format; aws is a directory with manifests (default: csv, jsonl or ion by the name of the file, if that keeps all types, or dynamodb-json)',
-        ).choices(['dynamodb-json', 'ion', 'json', 'jsonl', 'csv', 'aws']),
+          'format; aws is a directory with manifests (default: parquet, csv, jsonl or ion by the name of the file, if that keeps all types, or dynamodb-json)',
+        ).choices(['dynamodb-json', 'ion', 'json', 'jsonl', 'csv', 'parquet', 'aws']),
       )
       .option('--columns <list>', 'attributes to write to CSV: NAME,NAME,… (default: all)', list)
       .option('--delimiter <character>', 'delimiter of CSV, or tab (default: a comma)', delimiter)
@@ -123,16 +125,29 @@ export function addTransferCommands(program: CommandWithExample): void {
         '--verbatim',
         'write CSV for programs: no byte order mark, and no apostrophes before text',
       )
-      .option('--eventual', 'read with eventual consistency, which also works without a majority')
+      .addOption(
+        new Option(
+          '--feed <directory>',
+          'add a file to this directory, by default in Parquet: all items at first, and later the changes since the last run',
+        ).conflicts(['output', 'from', 'to', 'scan', 'eventual']),
+      )
+      .option(
+        '--scan',
+        'read the table itself instead of its archive; the export is then not of one instant',
+      )
+      .option('--eventual', 'scan with eventual consistency, which also works without a majority')
       .addOption(
         new Option('--from <time>', `write the changes since then, from the archive: ${A_TIME}`)
           .argParser(timeOr())
-          .conflicts('eventual'),
+          .conflicts(['scan', 'eventual']),
       )
-      .option(
-        '--to <time>',
-        'with --from: only the changes before then (default: now)',
-        timeOr('now'),
+      .addOption(
+        new Option(
+          '--to <time>',
+          'write the table as it was then, or with --from the changes before then (default: now)',
+        )
+          .argParser(timeOr('now'))
+          .conflicts(['scan', 'eventual']),
       )
       .option(...SEGMENTS),
   ).action(lazily(async () => (await import('./export.ts')).exportTable));

@@ -11,6 +11,7 @@ const FORMATS_BY_EXTENSION = new Map<string, ExportOptions['format']>([
   ['csv', 'csv'],
   ['tsv', 'csv'],
   ['ion', 'ion'],
+  ['parquet', 'parquet'],
   ['jsonl', 'jsonl'],
   ['ndjson', 'jsonl'],
 ]);
@@ -18,7 +19,7 @@ const FORMATS_BY_EXTENSION = new Map<string, ExportOptions['format']>([
 interface ExportFlags
   extends ClusterFlags,
     FilterFlags,
-    Pick<ExportOptions, 'columns' | 'delimiter' | 'segments' | 'eventual'> {
+    Pick<ExportOptions, 'columns' | 'delimiter' | 'segments' | 'eventual' | 'scan' | 'feed'> {
   readonly output?: string;
   readonly format?: ExportOptions['format'];
   readonly verbatim?: boolean;
@@ -29,54 +30,58 @@ interface ExportFlags
 export async function exportTable(table: string, flags: ExportFlags): Promise<void> {
   const output = flags.output === '-' ? undefined : flags.output;
   const [, extension = '', gz] = /(?:\.(\w+?))?(\.gz)?$/.exec(output?.toLowerCase() ?? '') ?? [];
-  const format = flags.format ?? FORMATS_BY_EXTENSION.get(extension) ?? 'dynamodb-json';
-  if (['zst', 'zstd', 'zip', 'xz', 'bz2', 'xlsx', 'parquet'].includes(extension))
+  const { from, feed } = flags;
+  const usual = feed === undefined ? 'dynamodb-json' : 'parquet';
+  const format = flags.format ?? FORMATS_BY_EXTENSION.get(extension) ?? usual;
+  if (['zst', 'zstd', 'zip', 'xz', 'bz2', 'xlsx'].includes(extension))
     fail(
-      `an export cannot be a .${extension} file: use .json, .ion, .jsonl or .csv, with or without .gz`,
+      `an export cannot be a .${extension} file: use .parquet, or .json, .ion, .jsonl or .csv with or without .gz`,
     );
-  if (flags.json && output === undefined)
+  const isCompressed = gz !== undefined || extension === 'gz';
+  if (format === 'parquet' && isCompressed) fail('Parquet is compressed already: leave out .gz');
+  if (flags.json && (output ?? feed) === undefined)
     fail('--json needs --output; for items in plain JSON, use --format json');
   if (format !== 'csv' && (flags.columns ?? flags.delimiter ?? flags.verbatim))
     fail('--columns, --delimiter and --verbatim are only for CSV');
-  const { from, to } = flags;
-  const filter = filterOf(flags);
-  if (from === undefined && (to ?? filter) !== undefined)
-    fail('--to, --key, --filter, --names and --values need --from');
-  if (from !== undefined && (format === 'csv' || format === 'aws'))
-    fail(`changes cannot have the format ${format}: use dynamodb-json, ion, json or jsonl`);
-  const period =
-    from === undefined ? undefined : { from, to: to === 'now' ? undefined : to, filter };
-  const noun = period ? 'change' : 'item';
+  if ((from ?? feed) !== undefined && (format === 'csv' || format === 'aws'))
+    fail(
+      `changes cannot have the format ${format}: use parquet, dynamodb-json, ion, json or jsonl`,
+    );
   await Session.onCluster(flags, async (api, session) => {
     const running = new Export(api, {
       ...flags,
       table,
       format,
-      period,
+      to: flags.to === 'now' ? undefined : flags.to,
+      needsArchive: (from ?? flags.to ?? feed) !== undefined,
+      filter: filterOf(flags),
       mayLoseTypes: flags.format !== undefined,
       output,
-      isCompressed: gz !== undefined || extension === 'gz',
+      isCompressed,
       delimiter: flags.delimiter ?? (extension === 'tsv' ? '\t' : undefined),
       isVerbatim: flags.verbatim,
       print: printData,
       notice: session.notice,
     });
     const { status } = running;
+    const counted = () => pluralized(status.items, status.from === undefined ? 'item' : 'change');
     // The line would be mixed with the items.
-    if (output !== undefined || !process.stdout.isTTY) {
+    if ((output ?? feed) !== undefined || !process.stdout.isTTY) {
       session.showProgress(() => {
         const whole = status.expected > status.items ? ` of about ${status.expected}` : '';
-        return `exporting: ${pluralized(status.items, noun)}${whole}, ${sizeText(status.bytes)} written`;
+        return `exporting: ${counted()}${whole}, ${sizeText(status.bytes)} written`;
       });
     }
-    await running.run();
+    const path = await running.run();
     session.endProgress();
     const { items, bytes } = status;
-    const times = period && { from: timeText(period.from), to: timeText(status.to ?? 0) };
-    const what = `${pluralized(items, noun)}${times ? ` (--from ${times.from} --to ${times.to})` : ''}`;
-    if (flags.json) printJson({ table, output, format, items, bytes, ...times }, 2);
-    else if (output !== undefined) print(`exported ${what} to ${output}, ${sizeText(bytes)}`);
+    const [first, to] = [status.from, status.to].map((time) => time && timeText(time));
+    const times = first ? ` (--from ${first} --to ${to})` : to ? ` as of ${to}` : '';
+    const what = `exported ${counted()}${times}`;
+    if (flags.json) printJson({ table, output: path, format, items, bytes, from: first, to }, 2);
+    else if (path !== undefined) print(`${what} to ${path}, ${sizeText(bytes)}`);
+    else if (feed !== undefined) print(what);
     // The next export begins where this one has ended.
-    else if (times) session.notice(`exported ${what}`);
+    else if (times) session.notice(what);
   });
 }

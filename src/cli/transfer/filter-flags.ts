@@ -9,13 +9,13 @@ export interface FilterFlags {
   readonly values?: object;
 }
 
-/** Adds the options that choose among the changes of a period. */
+/** Adds the options that choose among items, or among the changes of a period. */
 export function addFilterFlags<C extends Command>(command: C): C {
   return command
-    .option('--key <expression>', 'only the changes that meet this key condition, as in a Query')
+    .option('--key <expression>', 'only the items that meet this key condition, as in a Query')
     .option(
       '--filter <expression>',
-      'only the changes whose new item, or deleted item, meets this condition',
+      'only the items that meet this condition; with --from, as their changes have left or deleted them',
     )
     .option('--names <json>', 'names in these expressions: {"#s": "status"}', jsonObject)
     .option(

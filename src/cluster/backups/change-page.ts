@@ -2,14 +2,14 @@ import { ITEM_COST_BYTES } from '../../base/budgets/index.ts';
 import { compareBytes, utf8 } from '../../base/bytes/index.ts';
 import { type FileCodec, StoreError, wait } from '../../base/ports/index.ts';
 import { type Caller, WorkerLostError } from '../../base/workers/index.ts';
-import { ALL_HASHES, changeText } from '../../state/item/index.ts';
+import { ALL_HASHES, attributeMapText, changeText } from '../../state/item/index.ts';
 import type { Backups } from './backups.ts';
 import { type ExportFilter, ExportRows } from './buckets/export-rows.ts';
-import { type ChangeFiles, changesOf } from './changes.ts';
+import { BEFORE_ALL, type Change, type ChangeFiles, changesOf } from './changes.ts';
 import { callsOf, type FolderCalls, RemoteFolder } from './folder.ts';
 import { bytesOfSource, listIn, type SourceList } from './merge.ts';
 
-// The records of an incremental export as pages for a client. A worker merges the files.
+// The records of a full or an incremental export as pages for a client. A worker merges the files.
 
 /** Each page reads a file of every run anew, so pages are larger than those of a Scan. One that has taken this long ends early. */
 const PAGE = { bytes: 4 * 1024 * 1024, ms: 15_000 };
@@ -23,6 +23,8 @@ export interface ChangePageRequest {
   /** The page ends soon after it has this many records. */
   readonly limit: number;
   readonly filter: ExportFilter | undefined;
+  /** Whether an image that fails the filter counts as absent, so that an item which stops matching is reported as deleted. */
+  readonly filtersEachImage: boolean;
 }
 
 export interface ChangePage {
@@ -72,12 +74,22 @@ export function changePageRoutine(
     first,
     limit,
     filter,
+    filtersEachImage,
   }: ChangePageRequest & { readonly source: SourceList<ChangeFiles> },
   node: Caller<PageCalls>,
   { codec }: { readonly codec: FileCodec },
 ) {
   const folder = new RemoteFolder(node, source.path, codec);
   const rows = new ExportRows(filter);
+  const lineOf = (whole: Change): string | undefined => {
+    if (source.before === BEFORE_ALL) {
+      const item = whole.newImage && rows.ofItem(whole.newImage, 'dynamodb-json')?.item;
+      return item && `{"Item":${typeof item === 'string' ? item : attributeMapText(item)}}`;
+    }
+    const change = filtersEachImage ? rows.narrowed(whole) : whole;
+    const row = change && rows.ofChange(change, source.keyNames, 'NEW_AND_OLD_IMAGES');
+    return row && changeText(row.item);
+  };
   return {
     async run(): Promise<ChangePage> {
       const range = rows.within(ALL_HASHES) ?? ALL_HASHES;
@@ -85,10 +97,11 @@ export function changePageRoutine(
       let [bytes, steps, reported, isLate] = [0, 0, 0, false];
       for await (const { changes, next } of changesOf({ ...source, folder }, range, first, limit)) {
         for (const change of changes) {
-          const row = rows.ofChange(change, source.keyNames, 'NEW_AND_OLD_IMAGES');
-          if (!row) continue;
-          records.push(utf8(changeText(row.item)));
-          bytes += row.length;
+          const line = lineOf(change);
+          if (line === undefined) continue;
+          const record = utf8(line);
+          records.push(record);
+          bytes += record.length;
         }
         const work = folder.bytesRead + bytes + STEP_BYTES * ++steps;
         if (work - reported >= SLICE_BYTES) {

@@ -14,6 +14,7 @@ import { isRestorableTo } from './snapshots.ts';
 
 /** The files that have the changes above the timestamp `before` and up to `stamp`, and the items that these have replaced. */
 export interface ChangeFiles extends SourceFiles {
+  /** {@link BEFORE_ALL} makes every item a new one. */
   readonly before: number;
   readonly keyNames: readonly string[];
 }
@@ -33,12 +34,15 @@ export interface ChangeStep {
   readonly next: Uint8Array;
 }
 
-/** The keys from `first` to `last` that were written, by the first four bytes of their hashes. */
+/** The keys from `first` to `last` that were written, by the first four bytes of their hashes. With only `first`, they are all from there on. */
 interface Written {
-  readonly hashes: readonly number[];
+  readonly hashes?: readonly number[];
   readonly first: Uint8Array;
-  readonly last: Uint8Array;
+  readonly last?: Uint8Array;
 }
+
+/** It lies below the timestamp 0, which the items of a base have. */
+export const BEFORE_ALL = -1;
 
 /** Each record of the second pass may have needed a file of its own. */
 const STEP: SliceLimits = { items: 32, bytes: 512 * 1024 };
@@ -77,21 +81,22 @@ export async function hasChanges(
   return startOfChanges(index, first, stamp) !== undefined;
 }
 
-/** The archive must have these changes: see {@link hasChanges}. */
+/** The archive must have these changes: see {@link hasChanges}. Without `from`, they lead from an empty table to that of a full export. */
 export async function filesOfChanges(
   access: StoreAccess,
   source: { readonly folder: string; readonly index: FileRef; readonly stamp: number },
-  from: number,
+  from: number | undefined,
 ): Promise<ChangeFiles> {
-  const { stamp } = source;
   const folder = new Folder(access, source.folder);
   const index = await folder.getDocument<ArchiveIndex>(source.index);
-  const found = startOfChanges(index, from, stamp);
-  if (!found) throw folder.damaged(source.index, `lacks the changes from the timestamp ${from} on`);
+  const stamp = from === undefined ? stampBefore(index, source.stamp + 1) : source.stamp;
+  const found = startOfChanges(index, from ?? stamp + 1, stamp);
+  if (!found)
+    throw folder.damaged(source.index, `lacks the changes from the timestamp ${from ?? stamp} on`);
   const { partitionKey, sortKey } = index.table.spec;
   return {
     ...(await filesOfBase(folder, index, found.base, stamp)),
-    before: found.before,
+    before: from === undefined ? BEFORE_ALL : found.before,
     keyNames: sortKey ? [partitionKey.name, sortKey.name] : [partitionKey.name],
   };
 }
@@ -115,6 +120,8 @@ export async function* changesOf(
     FILES_IN_A_SLICE * recent.reduce((sum, run) => sum + run.bytes / run.files.length, 0);
   const lowest = fromHex(range.hashStart);
   let start: Uint8Array | undefined = compareBytes(first, lowest) > 0 ? first : lowest;
+  if (before === BEFORE_ALL)
+    return yield* compareImages({ ...files, runs }, range, { first: start });
   while (start) {
     const from: Uint8Array = start;
     const hashes: number[] = [];
@@ -151,6 +158,7 @@ async function* compareImages(
 ): AsyncGenerator<ChangeStep, void> {
   const { first, last, hashes } = written;
   const range = { hashStart: hashOf({ key: first }), hashEnd };
+  const isBeyond = ({ key }: KeyVersion) => last !== undefined && compareBytes(key, last) > 0;
   const lists = overlapping(parts, range).map(({ files }) => files);
   const sources = [
     readFrom(folder, lists, range, first, undefined, hashes),
@@ -164,7 +172,7 @@ async function* compareImages(
   let changes: Change[] = [];
   for await (const batch of mergeSorted(sources, () => STEP)) {
     for (const record of batch) {
-      if (compareBytes(record.key, last) > 0) break;
+      if (isBeyond(record)) break;
       if (!equalBytes(record.key, key)) {
         changes.push(...changeBetween(older, newer));
         [key, older, newer] = [record.key, undefined, undefined];
@@ -173,11 +181,11 @@ async function* compareImages(
       if (record.stamp <= before) older = record;
       else newer = record;
     }
-    if (batch.some((record) => compareBytes(record.key, last) > 0)) break;
+    if (batch.some(isBeyond)) break;
     yield { changes, next: key };
     changes = [];
   }
-  yield { changes: [...changes, ...changeBetween(older, newer)], next: afterKey(last) };
+  yield { changes: [...changes, ...changeBetween(older, newer)], next: afterKey(last ?? key) };
 }
 
 /** An item that came and went has no change, and neither has one that is as it was. */

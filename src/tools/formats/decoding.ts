@@ -8,7 +8,7 @@ const OTHER_FILES = [
   ['PK\x03\x04', 'a ZIP archive or a workbook: unpack it, or save the sheet as CSV'],
   ['\xd0\xcf\x11\xe0', 'a workbook: save the sheet as CSV'],
   ['\xe0\x01\x00\xea', 'binary Ion: only the text form is read'],
-  ['PAR1\x15', 'a Parquet file: convert it to JSON lines'],
+  ['PAR1\x15', 'a Parquet file: give it to flotilla import, without gzip or zstd around it'],
   [
     'SQLite format 3\0',
     'an SQLite database: if it is that of DynamoDB Local, run that on the file, and copy the tables with flotilla migrate',

@@ -16,7 +16,7 @@ export { type Compression, decompress, gzip } from './compression.ts';
 export { surveyColumns } from './csv/survey.ts';
 export { detectFormat } from './detect.ts';
 export { exactJson, exactNumber } from './exact-numbers.ts';
-export { type KeyAttribute, keysOfTable, keyText } from './keys.ts';
+export { type KeyAttribute, keysOfTable, keyText, rowOf } from './keys.ts';
 export { readLines } from './lines.ts';
 export { type DataFile, dataFilesIn, manifestsOf } from './manifest.ts';
 export { isMembers, type Members, mapMembers, membersOf, objectsOf } from './members.ts';
@@ -25,4 +25,4 @@ export { attributesOf, inJson, isTypedValue, typedValue, typeNameOf } from './pl
 export { readBatches, readItems } from './read.ts';
 export { type Bytes, type Format, FormatError, type Row } from './rows.ts';
 export { vectorIndexesOf, vectorIndexIn } from './vector-indexes.ts';
-export { plainText, writeItems } from './write.ts';
+export { isPlain, plainText, writeItems } from './write.ts';

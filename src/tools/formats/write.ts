@@ -120,11 +120,18 @@ export function plainText(value: AttributeValue): string {
   return valueText(value, PLAIN);
 }
 
+/** Whether plain JSON keeps the type of a value, and of all that it contains. */
+export function isPlain(value: AttributeValue): boolean {
+  const { type } = value;
+  if (type === 'L' || type === 'M') return value.value.values().every(isPlain);
+  return type === 'S' || type === 'N' || type === 'BOOL' || type === 'NULL';
+}
+
 function mapText(map: AttributeMap, dialect: Dialect): string {
-  const members = [...map].map(
-    ([name, value]) => `${dialect.name(name)}:${valueText(value, dialect)}`,
-  );
-  return `{${members.join(',')}}`;
+  let text = '';
+  for (const [name, value] of map)
+    text += `${text === '' ? '' : ','}${dialect.name(name)}:${valueText(value, dialect)}`;
+  return `{${text}}`;
 }
 
 function valueText(value: AttributeValue, dialect: Dialect): string {

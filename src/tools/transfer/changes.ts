@@ -1,5 +1,5 @@
 import { performance } from '../../platform/timers/index.ts';
-import { isRefusal, pause } from '../client/index.ts';
+import { ApiRefusal, isRefusal, pause } from '../client/index.ts';
 import type { Members } from '../formats/index.ts';
 import type { Table } from './table.ts';
 
@@ -23,9 +23,21 @@ export type ChangeRecord = {
   readonly NewImage?: Members;
 };
 
-interface Output {
-  readonly ExportToTime: number;
-  readonly Records?: readonly ChangeRecord[];
+/** Without `from`, it asks for the items as they were just before `to`, and each record has only an `Item`. */
+export interface Selection {
+  readonly from?: number | undefined;
+  readonly to?: number | undefined;
+  readonly filter?: Members | undefined;
+  /** Whether an item that stops meeting the filter is reported as deleted. */
+  readonly filtersEachImage?: boolean;
+}
+
+/** The endpoint is not Flotilla, or its release is too old. */
+export class Unsupported extends Error {}
+
+interface Output<Line> {
+  readonly ExportToTime?: number;
+  readonly Records?: readonly Line[];
   readonly NextToken?: string;
 }
 
@@ -33,24 +45,35 @@ interface Output {
  * The items that differ between two times, from the table's archive. It waits until the archive has reached the end of the period. Each
  * page has that end as `to`, and the start of the next page as `next`.
  */
-export async function* changePages(
+export async function* changePages<Line = ChangeRecord>(
   table: Table,
-  { from, to, filter: FilterSpecification }: Period,
+  { from, to, filter: FilterSpecification, filtersEachImage: FilterEachImage }: Selection,
   notice: (message: string) => void,
   start?: string,
 ) {
   const { stopping, waitMsMax = Number.POSITIVE_INFINITY } = table.client.retries;
-  let input = { ExportFromTime: from / 1000, ExportToTime: to && to / 1000, NextToken: start };
+  let input = {
+    ExportFromTime: from && from / 1000,
+    ExportToTime: to && to / 1000,
+    NextToken: start,
+  };
   let [answeredAt, hasNoticed] = [performance.now(), false];
   for (;;) {
     stopping?.throwIfAborted();
-    const { ExportToTime, Records, NextToken } = await ownCall<Output>(table, 'ListChanges', {
-      ...input,
-      FilterSpecification,
-    });
+    const whole = { ...input, FilterSpecification, FilterEachImage };
+    const output = await ownCall<Output<Line>>(table, 'ListChanges', whole).catch(
+      (error: unknown): Output<Line> => {
+        if (from !== undefined || !(error instanceof ApiRefusal)) throw error;
+        // Recovery has just been switched on.
+        if (error.reason.includes('is still being prepared')) return {};
+        if (!(isRefusal(error, 'Validation') && /exportFromTime/i.test(error.reason))) throw error;
+        throw new Unsupported('an export of one instant needs a cluster of level 12 (0.10.0)');
+      },
+    );
+    const { ExportToTime = input.ExportToTime, Records, NextToken } = output;
     input = { ...input, ExportToTime };
     await (Records && NextToken === undefined ? table.checkSame() : table.checkSameIfDue());
-    if (Records) {
+    if (Records && ExportToTime !== undefined) {
       yield { records: Records, to: 1000 * ExportToTime, next: NextToken };
       if (NextToken === undefined) return;
       [input, answeredAt] = [{ ...input, NextToken }, performance.now()];
@@ -58,7 +81,7 @@ export async function* changePages(
     }
     const waitedMs = performance.now() - answeredAt;
     if (waitedMs > waitMsMax)
-      throw new Error('the archive does not reach the end of the period: flotilla doctor says why');
+      throw new Error('the archive does not reach the time yet: flotilla doctor says why');
     if (waitedMs > NOTICE_MS && !hasNoticed) notice('waiting for the last changes to be archived');
     hasNoticed ||= waitedMs > NOTICE_MS;
     await pause(POLL_MS, stopping);
@@ -71,6 +94,6 @@ export function ownCall<Output>(table: Table, name: string, input: object): Prom
     .call<Output>(`Flotilla${name}`, input, 'TransactionConflict')
     .catch((error: unknown) => {
       if (!isRefusal(error, 'UnknownOperation')) throw error;
-      throw new Error('this needs a cluster of Flotilla 0.8.0 or later');
+      throw new Unsupported('this needs a cluster of Flotilla 0.8.0 or later');
     });
 }

@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto';
 import { existsSync, realpathSync, statSync } from 'node:fs';
 import { mkdir, open, rename, rm, writeFile } from 'node:fs/promises';
-import { join, resolve } from 'node:path';
+import { dirname, join, resolve } from 'node:path';
 import { RealDate } from '../../platform/timers/index.ts';
 import {
   type AttributeType,
@@ -9,22 +9,25 @@ import {
   type Item,
   sizeOfItem,
 } from '../../state/item/index.ts';
-import { type ApiClient, isTransient } from '../client/index.ts';
+import type { ApiClient } from '../client/index.ts';
 import {
   type Bytes,
   type DataFile,
   gzip,
+  isPlain,
+  type Members,
   manifestsOf,
   readItems,
   writeItems,
 } from '../formats/index.ts';
-import { changePages, type Period } from './changes.ts';
+import { type ParquetColumn, ParquetFile } from '../parquet/index.ts';
+import { type Choice, pagesToExport } from './export-pages.ts';
+import { extendFeed } from './feed.ts';
 import { PRIVATE, Scratch, withPathInError, writeAll } from './files.ts';
-import { pagesOf, startOfScan } from './reading.ts';
 import { itemOf, Table } from './table.ts';
 
 /** `aws` is a directory with manifests, as ExportTableToPointInTime writes it. */
-type ExportFormat = 'dynamodb-json' | 'ion' | 'json' | 'jsonl' | 'csv' | 'aws';
+type ExportFormat = 'dynamodb-json' | 'ion' | 'json' | 'jsonl' | 'csv' | 'parquet' | 'aws';
 
 /** The items in one file of such a directory, as DynamoDB counts their size. */
 const DATA_FILE_BYTES = 256 * 1024 * 1024;
@@ -32,7 +35,8 @@ const DATA_FILE_BYTES = 256 * 1024 * 1024;
 const COLUMNS_MAX = 16_384;
 const NAMES_SHOWN = 10;
 
-export interface ExportOptions {
+/** With `from` or `feed`, the format must not be `csv` or `aws`. */
+export interface ExportOptions extends Choice {
   readonly table: string;
   readonly format: ExportFormat;
   /** Whether the user has accepted that the format changes some types. Otherwise the first such attribute ends the export. */
@@ -41,22 +45,22 @@ export interface ExportOptions {
   readonly output: string | undefined;
   readonly print: (chunk: Uint8Array) => Promise<unknown>;
   readonly isCompressed: boolean;
-  readonly segments: number;
-  /** With it, the file has the records of an incremental export. The format must not be `csv` or `aws`. */
-  readonly period?: Period | undefined;
-  /** Whether the scan is eventually consistent. It then needs no leader, and waits for no transaction. */
-  readonly eventual?: boolean | undefined;
   /** The columns of a CSV file. By default, every attribute gets a column. */
   readonly columns?: readonly string[] | undefined;
   readonly delimiter?: string | undefined;
   readonly isVerbatim?: boolean | undefined;
-  readonly notice: (message: string) => void;
 }
 
-/** Writes the items of a scan, or the changes of a period, to a file. */
+/** Writes the items of a table, or the changes of a period, to a file or a feed. */
 export class Export {
-  /** `expected` is the table's own count, which may be hours old. `to` is the end of the period. */
-  readonly status = { items: 0, expected: 0, bytes: 0, to: undefined as number | undefined };
+  /** `expected` is the table's own count, which may be hours old. `to` is the instant or the end of the period, which a scan lacks. */
+  readonly status: {
+    items: number;
+    expected: number;
+    bytes: number;
+    from?: number | undefined;
+    to?: number | undefined;
+  } = { items: 0, expected: 0, bytes: 0 };
   readonly #client: ApiClient;
   readonly #options: ExportOptions;
   /** The attributes whose types the format cannot keep. */
@@ -68,72 +72,108 @@ export class Export {
     this.#options = options;
   }
 
-  async run(): Promise<void> {
-    const { table: name, format, output, isCompressed, eventual, period, notice } = this.#options;
+  /** Resolves with the path that it has written, if any. */
+  async run(): Promise<string | undefined> {
+    const { table: name, format, output, feed, eventual, from } = this.#options;
     const table =
       eventual && format !== 'aws'
         ? Table.undescribed(this.#client, name)
         : await Table.find(this.#client, name);
     if (!table) throw new Error(`there is no table ${name}`);
-    if (!period) this.status.expected = Number(table.description['ItemCount'] ?? 0);
-    if (format === 'aws') return this.#toDirectory(table);
-    const items = period ? this.#changesOf(table, period) : this.#itemsOf(table);
-    const text =
-      format === 'csv' ? this.#csvOf(table) : writeItems(items, { format, areChanges: !!period });
+    if (feed !== undefined)
+      return extendFeed(table, feed, this.#options, async (path, last) => {
+        const columns = await this.#write(table, path, last?.to, last?.columns);
+        return { to: this.status.to as number, itemCount: this.status.items, columns };
+      });
+    await this.#write(table, output, from);
+    return output;
+  }
+
+  /** Resolves with the columns of a Parquet file, which begin with the `earlier` ones of its feed. */
+  async #write(
+    table: Table,
+    output: string | undefined,
+    from: number | undefined,
+    earlier?: readonly ParquetColumn[],
+  ): Promise<readonly ParquetColumn[] | undefined> {
+    const { format, isCompressed, feed, filter, notice } = this.#options;
+    const areChanges = from !== undefined;
+    const expected = areChanges || filter ? 0 : Number(table.description['ItemCount'] ?? 0);
+    Object.assign(this.status, { items: 0, bytes: 0, expected, from });
+    if (format === 'aws') return void (await this.#toDirectory(table));
+    const isFile =
+      output !== undefined && statSync(output, { throwIfNoEntry: false })?.isFile() !== false;
+    let parquet: ParquetFile | undefined;
+    let text: Bytes;
+    if (format === 'parquet') {
+      const layout = { keys: table.keys, earlier, hasChanges: areChanges || feed !== undefined };
+      parquet = new ParquetFile({ ...layout, notice });
+      text = this.#parquetOf(table, parquet, isFile ? dirname(output) : undefined);
+    } else if (format === 'csv') text = this.#csvOf(table);
+    else
+      text = writeItems(areChanges ? this.#changesOf(table) : this.#itemsOf(table), {
+        format,
+        areChanges,
+      });
     const bytes = this.#counted(isCompressed ? gzip(text) : text);
     if (output === undefined) for await (const chunk of bytes) await this.#options.print(chunk);
-    else if (statSync(output, { throwIfNoEntry: false })?.isFile() === false)
-      await save(output, bytes, false);
-    else await writeAtomically(output, (path) => save(path, bytes, true));
+    else if (isFile) await writeAtomically(output, (path) => save(path, bytes, true));
+    else await save(output, bytes, false);
     const names = [...this.#changed].slice(0, NAMES_SHOWN).map((one) => JSON.stringify(one));
     if (names.length > 0)
       notice(`this format does not keep the types of ${names.join(', ')}; dynamodb-json does`);
+    return parquet?.columns;
+  }
+
+  async *#pagesOf(table: Table): AsyncGenerator<readonly Members[]> {
+    const choice = { ...this.#options, from: this.status.from };
+    for await (const { records, to } of pagesToExport(table, choice)) {
+      this.status.to = to;
+      this.status.items += records.length;
+      yield records;
+    }
   }
 
   async *#itemsOf(table: Table): AsyncGenerator<Item> {
-    const { segments, eventual } = this.#options;
-    // Without a majority no table is described, and an eventual export does not wait for that.
-    let first: Table | undefined;
-    if (eventual)
-      Table.describe(this.#client.once(), table.name).then(
-        (found) => {
-          first = found;
-        },
-        () => {},
-      );
-    for await (const page of pagesOf(table, startOfScan(segments), { ConsistentRead: !eventual })) {
-      for (const typed of page.items) {
-        const item = itemOf(typed);
-        this.#note(item);
-        this.status.items++;
-        yield item;
-      }
-    }
-    await first?.checkSame().catch((error: unknown) => {
-      if (!isTransient(error)) throw error;
-      this.#options.notice(`the cluster cannot say whether ${table.name} is still the same table`);
-    });
+    for await (const items of this.#pagesOf(table))
+      for (const typed of items) yield this.#noted(itemOf(typed));
   }
 
-  async *#changesOf(table: Table, period: Period): AsyncGenerator<Item> {
-    for await (const { records, to } of changePages(table, period, this.#options.notice)) {
-      this.status.to = to;
+  async *#changesOf(table: Table): AsyncGenerator<Item> {
+    for await (const records of this.#pagesOf(table)) {
       for (const record of records) {
         const members = new Map<string, AttributeValue>();
-        for (const [name, typed] of Object.entries(record)) {
-          const value = itemOf(typed);
-          this.#note(value);
-          members.set(name, { type: 'M', value });
-        }
-        this.status.items++;
+        for (const [name, typed] of Object.entries(record))
+          members.set(name, { type: 'M', value: this.#noted(itemOf(typed as Members)) });
         yield members;
       }
     }
   }
 
-  #note(item: Item): void {
+  /** The types of the columns depend on all items, which therefore wait in a temporary file. TMPDIR may be in memory. */
+  async *#parquetOf(table: Table, file: ParquetFile, folder: string | undefined): Bytes {
+    const scratch = await Scratch.create(folder);
+    try {
+      for await (const records of this.#pagesOf(table)) {
+        for (const record of records) {
+          if (this.status.from === undefined) file.add(itemOf(record));
+          else
+            file.add(
+              itemOf((record['NewImage'] ?? record['Keys']) as Members),
+              !record['NewImage'],
+            );
+          if (file.isGroupFull) await file.spill(scratch);
+        }
+      }
+      yield* file.bytes(scratch, this.status.to);
+    } finally {
+      await scratch.close();
+    }
+  }
+
+  #noted(item: Item): Item {
     const { format, columns, mayLoseTypes } = this.#options;
-    if (format !== 'csv' && format !== 'json' && format !== 'jsonl') return;
+    if (format !== 'csv' && format !== 'json' && format !== 'jsonl') return item;
     for (const [name, value] of item) {
       if (columns && !columns.includes(name)) continue;
       const isKept = format === 'csv' ? this.#fitsColumn(name, value) : isPlain(value);
@@ -144,6 +184,7 @@ export class Export {
         );
       if (this.#changed.size < NAMES_SHOWN) this.#changed.add(name);
     }
+    return item;
   }
 
   #fitsColumn(name: string, value: AttributeValue): boolean {
@@ -223,7 +264,8 @@ export class Export {
         });
       } while (!next.done);
       const { TableArn: tableArn, TableId: tableId } = table.description;
-      const times = { startTime, endTime: new RealDate().toISOString(), exportTime: startTime };
+      const exportTime = this.status.to ? new RealDate(this.status.to).toISOString() : startTime;
+      const times = { startTime, endTime: new RealDate().toISOString(), exportTime };
       const summary = {
         ...times,
         tableArn,
@@ -243,11 +285,6 @@ export class Export {
       yield chunk;
     }
   }
-}
-
-function isPlain(value: AttributeValue): boolean {
-  if (value.type === 'L' || value.type === 'M') return [...value.value.values()].every(isPlain);
-  return ['S', 'N', 'BOOL', 'NULL'].includes(value.type);
 }
 
 /** Lets a file or directory be written under another name, so that a part of an export is never mistaken for the whole (M5). */

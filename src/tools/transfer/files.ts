@@ -66,23 +66,28 @@ export async function readSaved<Saved extends { readonly format: string }>(
 export class Scratch {
   size = 0;
   readonly #file: FileHandle;
+  readonly #folder: string;
 
-  private constructor(file: FileHandle) {
+  private constructor(file: FileHandle, folder: string) {
     this.#file = file;
+    this.#folder = folder;
   }
 
-  static async create(): Promise<Scratch> {
-    const path = join(tmpdir(), `flotilla-${randomUUID()}`);
+  static async create(folder = tmpdir()): Promise<Scratch> {
+    const path = join(folder, `.flotilla-${randomUUID()}`);
     const file = await withPathInError(path, open(path, 'wx+', PRIVATE));
     await unlink(path);
-    return new Scratch(file);
+    return new Scratch(file, folder);
   }
 
   /** Resolves with the position of the bytes. */
   async append(bytes: Uint8Array): Promise<number> {
     const position = this.size;
     this.size += bytes.length;
-    await withPathInError(`a temporary file in ${tmpdir()}`, writeAll(this.#file, bytes, position));
+    await withPathInError(
+      `a temporary file in ${this.#folder}`,
+      writeAll(this.#file, bytes, position),
+    );
     return position;
   }
 

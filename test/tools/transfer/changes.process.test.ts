@@ -112,7 +112,7 @@ test('[P23] export --from writes the changes of a period in pages, and refuses w
   for (const [options, reason] of [
     ['--from 1h', /lacks a part of that period. It has 20.* to 20/],
     [`--from ${from} --output lossy.jsonl`, /does not keep the type/],
-    ['--to 1m', /need --from/],
+    ['--to 1h', /lacks that time. It has 20.* to 20/],
     [`--from ${from} --filter 'v = :v'`, /attribute value used in expression is not defined/],
     ['--from 1m --output changes.csv', /cannot have the format csv/],
   ] as const)

@@ -71,7 +71,7 @@ export type Handling =
   | { readonly input: object; readonly adding?: object }
   /** The request is passed on. Then this function runs, and the connection is closed in place of the response. */
   | { readonly input: object; readonly beforeLoss: () => Promise<unknown> }
-  | { readonly error: string }
+  | { readonly error: string; readonly message?: string }
   | 'pass'
   | 'close'
   | 'hold';
@@ -90,7 +90,9 @@ export async function proxyTo(
       if (handling === 'hold') return;
       if (handling === 'close') throw new Error('closed');
       if (handling !== 'pass' && 'error' in handling) {
-        response.writeHead(400).end(JSON.stringify({ __type: handling.error, message: 'no' }));
+        response
+          .writeHead(400)
+          .end(JSON.stringify({ __type: handling.error, message: handling.message ?? 'no' }));
         return;
       }
       const passing = handling === 'pass' ? { input: given } : handling;

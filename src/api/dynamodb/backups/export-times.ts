@@ -76,27 +76,32 @@ export async function exportTimestamp(
   );
 }
 
-/** The first and the last timestamp of the changes from one time to just before another, by default the present (P23). */
+/** The first and the last timestamp of the changes from one time to just before another, by default the present (P23). Without a first time, the archive needs only the last one. */
 export async function exportPeriod(
   backups: Backups,
   map: ClusterMap,
   table: Table,
-  fromSeconds: number,
+  fromSeconds: number | undefined,
   toSeconds: number | undefined,
 ) {
   const { head, archived, offers } = await archiveOf(backups, map, table);
-  const from = Math.round(SECOND * fromSeconds);
+  const from = Math.round(SECOND * (fromSeconds ?? 0));
   const to = toSeconds === undefined ? await present(backups) : Math.round(SECOND * toSeconds);
   if (from >= to)
     throw new ApiError('InvalidExportTimeException', 'The period must begin before it ends');
   const stamp = to - 1;
   const isWhole =
-    (toSeconds === undefined || offers(stamp)) &&
-    (await hasChanges(backups.catalogue.access, head.archive, archived, from, stamp));
+    fromSeconds === undefined
+      ? offers(stamp) ||
+        isRestorableTo(archived, to) ||
+        (toSeconds === undefined && stamp > archived.sealed)
+      : (toSeconds === undefined || offers(stamp)) &&
+        (await hasChanges(backups.catalogue.access, head.archive, archived, from, stamp));
   if (isWhole) return { from, stamp, head, archived };
   const windows = offeredWindows(archived).map((times) => times.map(timeText).join(' to '));
+  const lacking = fromSeconds === undefined ? 'that time' : 'a part of that period';
   throw new ApiError(
     'InvalidExportTimeException',
-    `The archive of table '${table.spec.name}' lacks a part of that period. It has ${windows.slice(-5).join(', and ')}, and a period may end at the present`,
+    `The archive of table '${table.spec.name}' lacks ${lacking}. It has ${windows.slice(-5).join(', and ')}, and an export may end at the present`,
   );
 }

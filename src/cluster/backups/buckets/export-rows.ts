@@ -115,6 +115,15 @@ export class ExportRows {
     return { key, item, size, length };
   }
 
+  /** The change to a table that has only the items which meet the conditions. Undefined: that table does not change. */
+  narrowed(change: Change): Change | undefined {
+    if (this.#conditions.length === 0) return change;
+    const [oldImage, newImage] = [change.oldImage, change.newImage].map((image) =>
+      image && this.#accepts(decodeStoredItem(image.item)) ? image : undefined,
+    );
+    return (oldImage ?? newImage) && { ...change, oldImage, newImage };
+  }
+
   #accepts(item: Item): boolean {
     return this.#conditions.every((condition) => {
       const isMet = condition.evaluate(item);

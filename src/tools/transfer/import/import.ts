@@ -144,6 +144,7 @@ export class Import {
       header,
       duplicates,
       ...(options.isVerbatim ? ['verbatim'] : []),
+      ...(columns.length === 0 ? (options.types ?? []) : []),
     ];
     const progress = new Progress(options.progressFile, job, notice);
     // The check of the files may have taken an hour.

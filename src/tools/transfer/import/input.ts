@@ -9,6 +9,7 @@ import {
   readItems,
   surveyColumns,
 } from '../../formats/index.ts';
+import { isParquet, readParquet } from '../../parquet/index.ts';
 import type { Source } from './sources.ts';
 
 export interface InputOptions extends Omit<ReadOptions, 'format' | 'columns' | 'isStrict'> {
@@ -26,7 +27,7 @@ export class Input {
   bytesRead = 0;
   readonly sources: readonly Source[];
   readonly #options: InputOptions;
-  readonly #formats = new Map<Source, Format>();
+  readonly #formats = new Map<Source, Format | 'parquet'>();
   #columns: ReadOptions['columns'];
 
   constructor(sources: readonly Source[], options: InputOptions) {
@@ -42,20 +43,18 @@ export class Input {
         detectFormat(source.name, this.#bytesOf(source), options).catch((error: unknown) =>
           failIn(source, error),
         );
-      this.#formats.set(source, options.format ?? (await detect()));
+      const format = (await isParquet(source)) ? 'parquet' : (options.format ?? (await detect()));
+      this.#formats.set(source, format);
     }
     this.bytesRead = 0;
     const files = this.sources
       .filter((source) => this.#formats.get(source) === 'csv')
       .map((source) => ({ name: source.name, bytes: this.#bytesOf(source) }));
+    const types = this.#formats.values().some((one) => one === 'parquet')
+      ? undefined
+      : options.types;
     if (files.length > 0) this.#columns = await surveyColumns(files, { ...options, format: 'csv' });
-    else if (
-      options.types ??
-      options.delimiter ??
-      options.header ??
-      options.decimal ??
-      options.isVerbatim
-    )
+    else if (types ?? options.delimiter ?? options.header ?? options.decimal ?? options.isVerbatim)
       throw new Error(
         '--types, --delimiter, --columns, --decimal and --verbatim are only for CSV, and no file is read as CSV: leave them out, or add --format csv',
       );
@@ -67,19 +66,9 @@ export class Input {
     this.bytesRead = 0;
     const names = new Set<string | undefined>(this.sources.map(({ name }) => name));
     for (const [file, source] of this.sources.entries()) {
-      const format = this.#formats.get(source) as Format;
       let count = 0;
       try {
-        for await (const row of readItems(this.#bytesOf(source), {
-          ...this.#options,
-          format,
-          columns: this.#columns,
-          onMorePages: (message) => {
-            if (names.has(nameOfNextPage(source))) return;
-            if (!this.#options.allowsPartial) throw new FormatError(message, undefined, 'partial');
-            this.#options.notice?.(`${source.name}: ${message}`);
-          },
-        })) {
+        for await (const row of this.#rowsOf(source, names)) {
           count++;
           yield { file, row };
         }
@@ -93,16 +82,36 @@ export class Input {
     }
   }
 
+  #rowsOf(source: Source, names: ReadonlySet<string | undefined>): AsyncIterable<Row> {
+    const format = this.#formats.get(source) as Format | 'parquet';
+    if (format === 'parquet')
+      return readParquet(source, this.#options, (bytes) => this.#count(bytes));
+    return readItems(this.#bytesOf(source), {
+      ...this.#options,
+      format,
+      columns: this.#columns,
+      onMorePages: (message) => {
+        if (names.has(nameOfNextPage(source))) return;
+        if (!this.#options.allowsPartial) throw new FormatError(message, undefined, 'partial');
+        this.#options.notice?.(`${source.name}: ${message}`);
+      },
+    });
+  }
+
   #bytesOf(source: Source): Bytes {
     return decompress(this.#counted(source), 'detect', this.#options.expansionMax);
   }
 
   async *#counted(source: Source): Bytes {
     for await (const chunk of source.bytes()) {
-      this.#options.stopping.throwIfAborted();
-      this.bytesRead += chunk.length;
+      this.#count(chunk.length);
       yield chunk;
     }
+  }
+
+  #count(bytes: number): void {
+    this.#options.stopping.throwIfAborted();
+    this.bytesRead += bytes;
   }
 }
 

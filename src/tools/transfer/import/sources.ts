@@ -1,5 +1,6 @@
 import { createHash } from 'node:crypto';
 import { createReadStream, existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
+import { open } from 'node:fs/promises';
 import { basename, dirname, join, resolve } from 'node:path';
 import { readUserFile } from '../../../platform/system/index.ts';
 import { tryParseJson } from '../../client/index.ts';
@@ -10,11 +11,14 @@ import {
   FormatError,
   objectsOf,
 } from '../../formats/index.ts';
-import { Scratch } from '../files.ts';
+import { RUNS } from '../feed.ts';
+import { readExactly, Scratch } from '../files.ts';
 
 const LIST = 'manifest-files.json';
 const SUMMARY = 'manifest-summary.json';
 const PIPELINE_LIST = 'manifest';
+/** Spark and pyarrow write these files beside those with rows. */
+const BESIDE_PARQUET = ['_SUCCESS', '_metadata', '_common_metadata'];
 /** A manifest has a line for each of at most some thousand files. */
 const PIPELINE_LIST_BYTES_MAX = 16 * 1024 * 1024;
 
@@ -27,6 +31,7 @@ export interface Source {
   /** It changes with the contents. */
   version(): string;
   bytes(): Bytes;
+  read(position: number, length: number): Promise<Uint8Array>;
   close?(): Promise<void>;
 }
 
@@ -42,10 +47,12 @@ export async function sourcesAt(path: string): Promise<Source[]> {
 
 function sourcesIn(directory: string): Source[] {
   const entries = readdirSync(directory)
-    .filter((name) => !name.startsWith('.'))
+    .filter((name) => !name.startsWith('.') && !BESIDE_PARQUET.includes(name))
     .sort();
   if ([LIST, SUMMARY, '_started'].some((name) => entries.includes(name)))
     return sourcesOfExport(directory);
+  if (entries.includes(RUNS))
+    throw new Error(`${directory} is a feed, and only full exports can be imported`);
   // This is a table of dynamodump.
   if (entries.join() === 'data,schema.json' && statSync(join(directory, 'data')).isDirectory())
     return sourcesIn(join(directory, 'data'));
@@ -55,6 +62,12 @@ function sourcesIn(directory: string): Source[] {
   const inner = paths.filter((path) => statSync(path).isDirectory());
   // An export lies in PREFIX/AWSDynamoDB/ID.
   if (paths.length === 1 && inner[0] !== undefined) return sourcesIn(inner[0]);
+  // The files of a partitioned Parquet table lie in folders such as year=2026.
+  if (
+    inner.length > 0 &&
+    paths.every((path) => inner.includes(path) && basename(path).includes('='))
+  )
+    return inner.flatMap(sourcesIn);
   if (inner.length > 0)
     throw new Error(`${directory} has directories, such as ${inner[0]}: name one export, or files`);
   if (paths.length === 0) throw new Error(`there is no file in ${directory}`);
@@ -114,6 +127,10 @@ function fileAt(path: string): Source {
       return JSON.stringify([resolve(path), size, mtimeMs]);
     },
     bytes: () => createReadStream(path),
+    async read(position, length) {
+      await using file = await open(path);
+      return await readExactly(file, position, length);
+    },
   };
 }
 
@@ -131,6 +148,7 @@ async function copyOf(name: string, bytes: Bytes): Promise<Source> {
     size: scratch.size,
     version: () => digest,
     bytes: () => scratch.bytes(),
+    read: (position, length) => scratch.read(position, length),
     close: () => scratch.close(),
   };
 }

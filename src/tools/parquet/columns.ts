@@ -1,0 +1,28 @@
+// The columns of an export in Parquet, on which the writer and the reader agree.
+import { exactJson, type Members, typedValue } from '../formats/index.ts';
+
+/** The key in a file's metadata whose value is the list of its {@link ParquetColumn}s, in JSON. */
+export const METADATA_KEY = 'flotilla.columns';
+/** This column has the attributes that no other one holds exactly, in DynamoDB's JSON. They take precedence. */
+export const OTHER = '_other';
+/** A file of changes has these, too. */
+export const [KEY, TIME, DELETED, SIZE] = ['_key', '_time', '_deleted', '_size'] as const;
+
+/** `JSON` is a list or a map. */
+export type CellType = 'S' | 'N' | 'B' | 'BOOL' | 'SS' | 'NS' | 'BS' | 'JSON';
+
+export interface ParquetColumn {
+  /** It differs from the attribute if another column has that name, in whichever case. */
+  readonly name: string;
+  readonly attribute: string;
+  readonly type: CellType;
+  /** The most digits that a number has before and after its point. */
+  readonly whole: number;
+  readonly scale: number;
+}
+
+/** The typed value of any plain JSON, with all digits of its numbers. */
+export function typedJson(text: string): Members {
+  const [value] = exactJson(`[${text}]`) as unknown[];
+  return typedValue(value, 'JSON');
+}
