@@ -24,10 +24,12 @@ const FOLLOWS: Partial<Record<Row, Row>> = {
   restore: 'backup',
   delete: 'restore',
   archive: 'restore',
+  instant: 'archive',
   export: 'archive',
   reimport: 'export',
 };
 const RESTORE_FACTOR_MIN = 2;
+const PARQUET_FACTOR_MAX = 1.5;
 /** A statement may take this many times as long as in MongoDB. */
 const STATEMENT_FACTOR_MAX = 2;
 const WARM_UP_ITEMS_MAX = 60_000;
@@ -58,7 +60,7 @@ export const bulk: Scenario<typeof DEFAULTS> = {
     '[Work on whole tables](#whole-tables), such as an import, a backup, a restore, a new index, a replaced node and a deletion.',
   defaults: DEFAULTS,
   tiny: [
-    '--rows import,backup,replace,index,restore,delete,batches,archive,export,reimport --items 500 --objects 2 --rounds 1',
+    '--rows import,json,parquet,backup,replace,index,restore,delete,batches,archive,instant,export,reimport --items 500 --objects 2 --rounds 1',
     '--rows update,erase --items 500 --objects 2 --rounds 1',
     '--reuse queue --reuse-rounds 1 --compact --items 500 --objects 2 --rounds 1',
   ],
@@ -115,10 +117,14 @@ async function play(run: RunOf<typeof DEFAULTS>): Promise<void> {
       run.targets.atMost(what, secondsOf(0) / secondsOf(-1), STATEMENT_FACTOR_MAX, '', 2);
     }
   }
+  const secondsFor = (row: Row) =>
+    median((samples[0] ?? []).map((round) => round.get(row)?.['seconds'] ?? 0));
+  if (rows.includes('json') && rows.includes('parquet')) {
+    const ratio = secondsFor('parquet') / secondsFor('json');
+    run.targets.atMost('time of an export to Parquet ÷ JSON', ratio, PARQUET_FACTOR_MAX, '', 2);
+  }
   if (rows.includes('batches') && rows.includes('restore')) {
-    const secondsOf = (row: Row) =>
-      median((samples[0] ?? []).map((round) => round.get(row)?.['seconds'] ?? 0));
-    const ratio = secondsOf('batches') / secondsOf('restore');
+    const ratio = secondsFor('batches') / secondsFor('restore');
     run.targets.atLeast('rate of a restore ÷ BatchWriteItem', ratio, RESTORE_FACTOR_MIN, '', 2);
   }
 

@@ -1,9 +1,9 @@
-import { mkdirSync } from 'node:fs';
+import { mkdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { quiet } from '../harness/proc.ts';
-import { run } from '../harness/processes.ts';
+import { giveUp, run } from '../harness/processes.ts';
 import type { Build } from '../harness/run.ts';
-import { Cluster, untilBalanced } from '../systems/cluster.ts';
+import { Cluster, type ClusterNode, untilBalanced } from '../systems/cluster.ts';
 import { giveEqualShares, STAYS_WARM } from '../systems/equal-shares.ts';
 import { BUCKET, indexNameOf, Operator, patiently } from './operator.ts';
 import type { Round, Row } from './round.ts';
@@ -23,6 +23,8 @@ const NEIGHBOUR_ITEM = { pk: { S: 'a' }, sk: { S: 'b' } };
 /** The table and the index that must have all items after a row. */
 const RESULTS: Readonly<Record<Row, readonly [table: string, index?: string]>> = {
   import: [TABLE],
+  json: [TABLE],
+  parquet: [TABLE],
   backup: [TABLE],
   replace: [TABLE],
   index: [TABLE, indexNameOf(INDEXED)],
@@ -30,6 +32,7 @@ const RESULTS: Readonly<Record<Row, readonly [table: string, index?: string]>> =
   delete: [RESTORED],
   batches: [LOADED],
   archive: [RESTORED],
+  instant: [RESTORED],
   export: [RESTORED],
   reimport: [REIMPORTED],
   update: [TABLE],
@@ -82,12 +85,24 @@ export async function startFlotillaRound(
     const command = [join(build.tree, 'dist/cli/main.js'), 'sql', statement, '--yes'];
     return run(process.execPath, [...command, '--endpoint', endpoint], {}, directory);
   };
+  const exportTo = async (table: string, name: string) => {
+    const file = join(directory, name);
+    const words = ['export', table, '--output', file, '--json'];
+    const { items } = JSON.parse(
+      await cluster.runCommand(cluster.nodes[0] as ClusterNode, ...words),
+    );
+    if (items !== input.items) giveUp(`${name} has ${items} of ${input.items} items`);
+    rmSync(file);
+  };
   return {
     get pids() {
       return cluster.pids;
     },
     work: {
       import: () => operator.importTable(TABLE),
+      json: () => exportTo(TABLE, 'orders.json'),
+      parquet: () => exportTo(TABLE, 'orders.parquet'),
+      instant: () => exportTo(RESTORED, 'instant.parquet'),
       backup: () => operator.backUp(TABLE),
       async replace() {
         await cluster.ready(cluster.join());

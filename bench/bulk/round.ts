@@ -3,6 +3,8 @@ import type { Subject } from '../harness/rounds.ts';
 /** The titles of the rows. They run in this order, so that the replaced node gets only the imported table. */
 export const ROWS = {
   import: 'ImportTable',
+  json: 'flotilla export to JSON',
+  parquet: 'flotilla export to Parquet',
   backup: 'backup',
   replace: 'a node replaced',
   index: 'a new index of keys only',
@@ -10,6 +12,7 @@ export const ROWS = {
   delete: 'DeleteTable',
   batches: 'BatchWriteItem',
   archive: 'first copy for point-in-time recovery',
+  instant: 'flotilla export of one instant to Parquet',
   export: 'export',
   reimport: 'ImportTable of that export',
   update: 'an UPDATE of all items',

@@ -198,6 +198,7 @@ export {
   decodeStoredItem,
   encodeAttributeMap,
   encodeStoredItem,
+  escaped,
   isTooLarge,
 } from './stored-item.ts';
 export { compareText, wellFormed } from './text.ts';

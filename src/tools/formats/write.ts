@@ -4,6 +4,7 @@ import {
   attributeMapText,
   changeText,
   encodeBase64,
+  escaped,
   type Item,
 } from '../../state/item/index.ts';
 import { csvLine, protectedText } from './csv/write.ts';
@@ -100,7 +101,7 @@ interface Dialect {
 }
 
 const PLAIN: Dialect = {
-  name: (name) => JSON.stringify(name),
+  name: (name) => `"${escaped(name)}"`,
   number: (canonical) => canonical,
   bytes: (bytes) => `"${encodeBase64(bytes)}"`,
   setMark: () => '',
@@ -123,8 +124,10 @@ export function plainText(value: AttributeValue): string {
 /** Whether plain JSON keeps the type of a value, and of all that it contains. */
 export function isPlain(value: AttributeValue): boolean {
   const { type } = value;
-  if (type === 'L' || type === 'M') return value.value.values().every(isPlain);
-  return type === 'S' || type === 'N' || type === 'BOOL' || type === 'NULL';
+  if (type !== 'L' && type !== 'M')
+    return type === 'S' || type === 'N' || type === 'BOOL' || type === 'NULL';
+  for (const one of value.value.values()) if (!isPlain(one)) return false;
+  return true;
 }
 
 function mapText(map: AttributeMap, dialect: Dialect): string {
@@ -138,8 +141,9 @@ function valueText(value: AttributeValue, dialect: Dialect): string {
   const set = (texts: readonly string[]) => `${dialect.setMark(value.type)}[${texts.join(',')}]`;
   switch (value.type) {
     case 'S':
+      return `"${escaped(value.value)}"`;
     case 'BOOL':
-      return JSON.stringify(value.value);
+      return String(value.value);
     case 'N':
       return dialect.number(value.value);
     case 'B':

@@ -23,6 +23,7 @@ export interface ParquetColumn {
 
 /** The typed value of any plain JSON, with all digits of its numbers. */
 export function typedJson(text: string): Members {
-  const [value] = exactJson(`[${text}]`) as unknown[];
-  return typedValue(value, 'JSON');
+  const values = exactJson(`[${text}]`) as unknown[];
+  if (values.length !== 1) throw new Error('it is not one value of JSON');
+  return typedValue(values[0], 'JSON');
 }

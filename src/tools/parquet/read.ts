@@ -85,7 +85,7 @@ function rowMakerOf(path: string, root: SchemaTree, metadata: FileMetaData, opti
       convert: converterOf(node),
     };
   });
-  const partitions = partitionsOf(path, names, options);
+  const partitions = partitionsOf(path, names, described ? own : undefined, options);
   return (line: number, record: readonly unknown[]): Row => {
     const typed: Record<string, unknown> = Object.assign(Object.create(null), partitions);
     let other: unknown;
@@ -104,16 +104,22 @@ function rowMakerOf(path: string, root: SchemaTree, metadata: FileMetaData, opti
   };
 }
 
-/** A partitioned table has some of its columns only in the names of its folders, such as `year=2026`. They have no types there. */
+/**
+ * A partitioned table has some of its columns only in the names of its folders, such as `year=2026`. They have no types there.
+ * An export knows its `own` columns, and takes no others from a folder that happens to have such a name.
+ */
 function partitionsOf(
   path: string,
   columns: readonly string[],
+  own: ReadonlyMap<string, ParquetColumn> | undefined,
   { keys, types, notice }: Options,
 ): Members {
   const found = [...path.matchAll(/([^/\\=]+)=([^/\\]*)(?=[/\\])/g)].flatMap((match) => {
     const [name = '', text = ''] = match.slice(1).map((part) => percentDecoded(part));
-    if (columns.includes(name) || NULL_PARTITIONS.includes(text)) return [];
-    const given = types?.get(name) ?? keys.find((key) => key.name === name)?.type;
+    if (columns.includes(name) || own?.has(name) === false || NULL_PARTITIONS.includes(text))
+      return [];
+    const given =
+      types?.get(name) ?? own?.get(name)?.type ?? keys.find((key) => key.name === name)?.type;
     if (!given)
       notice?.(
         `the names of the folders give ${quotedExcerpt(name)} as a string; --types ${name}=N would make it a number`,

@@ -1,7 +1,7 @@
 import { deserialize, serialize } from 'node:v8';
 import { constants, zstdCompressSync } from 'node:zlib';
 import type { SchemaElement } from 'hyparquet-writer';
-import { quotedExcerpt } from '../../base/bytes/index.ts';
+import { ByteReader, ByteWriter, quotedExcerpt, utf8Text } from '../../base/bytes/index.ts';
 import {
   type AttributeValue,
   attributeMapText,
@@ -62,8 +62,10 @@ interface Tally {
 /** Rows by columns. Cells are sparse, so that rare attributes cost little. */
 class Group {
   rows = 0;
-  /** By the id of their tally. A value is that of its `AttributeValue`, or plain JSON. */
+  /** By the id of their tally. A string or plain JSON is its position in `texts`, and any other value is that of its `AttributeValue`. */
   readonly cells: { readonly rows: number[]; readonly values: unknown[] }[] = [];
+  /** As bytes, texts cost the garbage collector nothing, and the library need not encode them. */
+  texts: Uint8Array = new Uint8Array();
   /** For each row that has any, the members of its JSON in {@link OTHER}, by their names. */
   readonly others = new Map<number, Map<string, string>>();
   readonly changes = { keys: [] as string[], sizes: [] as (number | undefined)[] };
@@ -95,6 +97,7 @@ export class ParquetFile {
   readonly #spilled: (readonly [position: number, length: number])[] = [];
   /** The attributes that the user is told about, for each reason. */
   readonly #remarks = new Map<string, Set<string>>();
+  readonly #texts = new ByteWriter();
   #group = new Group();
   #groupBytes = 0;
 
@@ -107,7 +110,7 @@ export class ParquetFile {
   }
 
   get isGroupFull(): boolean {
-    return this.#groupBytes >= GROUP_BYTES;
+    return this.#groupBytes + this.#texts.length >= GROUP_BYTES;
   }
 
   /** A deleted item has only its key. */
@@ -121,7 +124,9 @@ export class ParquetFile {
         this.#groupBytes +=
           8 * CELL_BYTES + setOther(group, row, name, attributeMapText(new Map([[name, value]])));
       if (!tally) continue;
-      const cell = isNested ? plainText(value) : value.value;
+      const isText = isNested || value.type === 'S';
+      const cell = isText ? this.#texts.length : value.value;
+      if (isText) this.#texts.bytes(Buffer.from(isNested ? plainText(value) : value.value));
       if (value.type === 'N') widen(tally, value.value);
       else if (value.type === 'NS') for (const number of value.value) widen(tally, number);
       tally.count++;
@@ -129,8 +134,7 @@ export class ParquetFile {
       group.cells[tally.id]?.rows.push(row);
       group.cells[tally.id]?.values.push(cell);
       this.#groupBytes +=
-        CELL_BYTES * (Array.isArray(cell) ? cell.length : 1) +
-        (typeof cell === 'string' ? cell.length : sizeOfValue(value));
+        CELL_BYTES * (Array.isArray(cell) ? cell.length : 1) + (isText ? 0 : sizeOfValue(value));
     }
     if (!this.#options.hasChanges) return;
     group.changes.keys.push(keyText(item, this.#options.keys));
@@ -139,14 +143,15 @@ export class ParquetFile {
 
   async spill(spool: Spool): Promise<void> {
     if (this.#group.rows === 0) return;
-    const bytes = serialize(this.#group);
+    const bytes = serialize({ ...this.#group, texts: this.#texts.view() });
+    this.#texts.reset();
     [this.#group, this.#groupBytes] = [new Group(), 0];
     this.#spilled.push([await spool.append(bytes), bytes.length]);
   }
 
   /** `time` is the instant that a file of changes leads to, in milliseconds since the Unix epoch. */
   async *bytes(spool: Spool, time = 0): Bytes {
-    const { ByteWriter, ParquetWriter } = await import('hyparquet-writer');
+    const library = await import('hyparquet-writer');
     const { hasChanges, keys, notice } = this.#options;
     await this.spill(spool);
     const columns = this.#chooseColumns();
@@ -158,8 +163,8 @@ export class ParquetFile {
         (one): SchemaElement => ({ repetition_type: 'OPTIONAL', ...one }),
       ),
     ];
-    const writer = new ByteWriter();
-    const file = new ParquetWriter({
+    const writer = new library.ByteWriter();
+    const file = new library.ParquetWriter({
       writer,
       schema,
       codec: 'ZSTD',
@@ -251,7 +256,8 @@ export class ParquetFile {
           `these attributes have values of another type than their column, which are in ${OTHER}`,
           attribute,
         );
-      for (const [i, value] of cells.values.entries()) {
+      for (const [i, cell] of cells.values.entries()) {
+        const value = type === 'S' || type === 'JSON' ? utf8Text(textAt(group, cell)) : cell;
         const text =
           type === 'JSON'
             ? JSON.stringify({ [attribute]: typedJson(value as string) })
@@ -308,18 +314,23 @@ function numberElementOf(tally: Tally): Element {
   return { type: 'INT64', ...(scale > 0 && decimal) };
 }
 
-function cellsOf({ rows, cells }: Group, column: Tally): unknown[] {
+function textAt({ texts }: Group, position: unknown): Uint8Array {
+  return new ByteReader(texts, position as number).bytes();
+}
+
+function cellsOf(group: Group, column: Tally): unknown[] {
   const { id, type, scale } = column;
   const numberOf = (text: string) => {
     if (isRounded(column)) return Number(text);
     const [whole, fraction = ''] = text.split('.');
     return BigInt(whole + fraction.padEnd(scale, '0'));
   };
-  const data = new Array<unknown>(rows).fill(null);
-  const { rows: places = [], values = [] } = cells[id] ?? {};
+  const data = new Array<unknown>(group.rows).fill(null);
+  const { rows: places = [], values = [] } = group.cells[id] ?? {};
   places.forEach((row, i) => {
     const value = values[i];
-    if (type === 'N') data[row] = numberOf(value as string);
+    if (type === 'S' || type === 'JSON') data[row] = textAt(group, value);
+    else if (type === 'N') data[row] = numberOf(value as string);
     else data[row] = type === 'NS' ? (value as string[]).map(numberOf) : value;
   });
   return data;

@@ -1,5 +1,5 @@
 import { performance } from '../../platform/timers/index.ts';
-import { ApiRefusal, isRefusal, pause } from '../client/index.ts';
+import { type ApiRefusal, isRefusal, pause } from '../client/index.ts';
 import type { Members } from '../formats/index.ts';
 import type { Table } from './table.ts';
 
@@ -63,11 +63,12 @@ export async function* changePages<Line = ChangeRecord>(
     const whole = { ...input, FilterSpecification, FilterEachImage };
     const output = await ownCall<Output<Line>>(table, 'ListChanges', whole).catch(
       (error: unknown): Output<Line> => {
-        if (from !== undefined || !(error instanceof ApiRefusal)) throw error;
+        if (from !== undefined) throw error;
+        const { reason = '' } = error as Partial<ApiRefusal>;
         // Recovery has just been switched on.
-        if (error.reason.includes('is still being prepared')) return {};
-        if (!(isRefusal(error, 'Validation') && /exportFromTime/i.test(error.reason))) throw error;
-        throw new Unsupported('an export of one instant needs a cluster of level 12 (0.10.0)');
+        if (reason.includes('is still being prepared')) return {};
+        if (!(error instanceof Unsupported || /exportFromTime/i.test(reason))) throw error;
+        throw new Unsupported('one instant needs a cluster of Flotilla at level 12 (0.10.0)');
       },
     );
     const { ExportToTime = input.ExportToTime, Records, NextToken } = output;

@@ -86,7 +86,10 @@ async function* scannedPages(table: Table, choice: Choice): AsyncGenerator<Page>
       () => {},
     );
   const queries = filter?.['KeyConditionExpression'] ? [['Query', {}] as const] : undefined;
-  const [cursors, input] = [startOfScan(queries ? 1 : segments), { ...filter, ConsistentRead: !eventual }];
+  const [cursors, input] = [
+    startOfScan(queries ? 1 : segments),
+    { ...filter, ConsistentRead: !eventual },
+  ];
   for await (const { items } of pagesOf(table, cursors, input, undefined, queries))
     yield { records: items };
   await first?.checkSame().catch((error: unknown) => {
