@@ -277,7 +277,8 @@ async function replace(TableName: string): Promise<void> {
 
 test.each([
   ['import', 'import rows.jsonl --table T --overwrite', 'BatchWriteItem'],
-  ['export', 'export T --segments 1 --output out.json', 'Scan'],
+  ['export', 'export T --segments 1 --output out.json --scan', 'Scan'],
+  ['instant', 'export T --output out.json', 'FlotillaListChanges'],
   ['eventual', 'export T --segments 1 --output out.json --eventual', 'Scan'],
   ['undo', 'undo T --from FROM --to UNTIL --yes', 'FlotillaReplaceItem'],
   ['sql', `sql 'SELECT * FROM "T"'`, 'ExecuteStatement'],

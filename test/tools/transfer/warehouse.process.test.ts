@@ -139,7 +139,7 @@ test.skipIf(!TOOLS)(
     expect(byKey(present)).toEqual(byKey(expected));
     const doubled =
       "FROM read_parquet('orders-feed/*.parquet', union_by_name = true) SELECT _key GROUP BY _key, _time HAVING count(*) > 1";
-    expect(await duckDb(shell, doubled)).toEqual([]);
+    expect(await duckDb(shell, `SELECT count(*) AS n FROM (${doubled})`)).toEqual([{ n: 0 }]);
     const storage = await duckDb(shell, recipe('AS tenant'));
     expect(storage).toHaveLength(3);
     for (const { tenant, ...sums } of storage) {
