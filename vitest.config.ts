@@ -1,12 +1,19 @@
 import { join } from 'node:path';
 import { defineConfig, type ViteUserConfig } from 'vitest/config';
 import { LongestFirst } from './test/sequencer.ts';
-import { filesOf, type Project, TIER } from './test/tiers.ts';
+import { WORKER_FLAGS } from './test/simulation-flags.ts';
+import { filesOf, IS_RELEASE, type Project, TIER } from './test/tiers.ts';
 import { IDLE_CGROUP, SIMULATION_TIMEOUT_MS, WAIT_MS_MAX } from './test/timeouts.ts';
 
 // The shell may have the endpoint, CA and master key of a real cluster, which commands in tests would use.
 for (const name of Object.keys(process.env))
   if (name.startsWith('FLOTILLA_')) delete process.env[name];
+
+/**
+ * The tests start the command line thousands of times, and a quarter of each start goes to compiling it. The tier `release` does without this
+ * cache, as users do, since it asserts durations.
+ */
+const COMPILED = join(import.meta.dirname, 'node_modules/.cache/tests/compiled');
 
 /** These limits only end a test that hangs. A test has time for several waits, so that the one which fails can say what it waited for. */
 const PATIENT = {
@@ -18,6 +25,7 @@ const REAL = { pool: 'forks', setupFiles: 'test/processor-time.ts', ...PATIENT }
 const SIMULATED = {
   pool: 'forks',
   isolate: false,
+  execArgv: WORKER_FLAGS,
   setupFiles: ['test/processor-time.ts', 'test/setup.ts', 'test/simulation-setup.ts'] as string[],
   testTimeout: SIMULATION_TIMEOUT_MS,
   hookTimeout: SIMULATION_TIMEOUT_MS,
@@ -54,6 +62,7 @@ export default defineConfig({
         ...REAL,
         // A new worker would load and optimise the SDK and the library again, which takes longer than many files do.
         isolate: false,
+        env: IS_RELEASE ? {} : { NODE_COMPILE_CACHE: COMPILED },
         // These tests often wait for their processes. Simulations use that time better than a third file, which would keep all nodes
         // and their loads running for longer.
         maxWorkers: IDLE_CGROUP ? 2 : 3,

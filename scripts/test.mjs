@@ -2,6 +2,7 @@
 // later ones. The last line is "N passed, N failed". In the tier `release`, the arguments choose among the parts of test/release-parts.ts.
 import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { relative, resolve } from 'node:path';
+import { LAST_DURATIONS, lineOfDuration } from '../test/durations.ts';
 import { Passes, testParts } from '../test/release-parts.ts';
 import { BUILD, runLanes, runSteps, STATIC_CHECKS, vitestStep } from './steps.mjs';
 
@@ -10,7 +11,6 @@ const SLOWEST_FILES = 20;
 const ERROR_LINES = 4;
 const ERROR_COLUMNS = 300;
 const REPORTS = 'node_modules/.cache/tests';
-const DURATIONS = `${REPORTS}/durations.txt`;
 const TIMINGS = `${REPORTS}/timings.txt`;
 /** With this control group, the simulations run beside the other steps, on idle processor time (test/simulation-setup.ts). */
 const { IDLE_CGROUP } = process.env;
@@ -143,10 +143,10 @@ function durationsOf(step) {
 function recordDurations(files) {
   const lines = files
     .sort((a, b) => b.seconds - a.seconds)
-    .map(({ name, seconds }) => `${seconds.toFixed(1).padStart(7)} s  ${relative('.', name)}\n`);
-  writeFileSync(DURATIONS, lines.join(''));
+    .map(({ name, seconds }) => lineOfDuration(relative('.', name), seconds));
+  writeFileSync(LAST_DURATIONS, lines.join(''));
   console.log(
-    `the slowest files (${DURATIONS} has all):\n${lines.slice(0, SLOWEST_FILES).join('')}`,
+    `the slowest files (${LAST_DURATIONS} has all):\n${lines.slice(0, SLOWEST_FILES).join('')}`,
   );
 }
 

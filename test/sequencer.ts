@@ -1,20 +1,20 @@
+import { relative } from 'node:path';
 import { BaseSequencer, type TestSpecification } from 'vitest/node';
+import { readDurations } from './durations.ts';
 
-/** Short files that run for a long time. `npm test` prints the slowest files. */
-const LONGEST =
-  /\/test\/(?:(?:sim|worlds)\/[^/]+\.sim|process\/(?:way-back|upgrade|released-data)|cluster\/jobs\/busy-shards\.sim|conformance\/resharding\.process)\.test\.ts$/;
+/** A file without a recorded time is new, or runs only before a release. Either may be long. */
+const UNKNOWN_SECONDS = 3_600;
 
-/**
- * In a fresh clone Vitest knows no durations, and starts with the largest files. A long test in a short file would then run last, while the
- * other cores are idle.
- */
+/** Starts the longest files first. A long one that began last would run on while the other cores are idle. */
 export class LongestFirst extends BaseSequencer {
   override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {
     const sorted = await super.sort(files);
+    const durations = readDurations();
+    const secondsOf = ({ moduleId }: TestSpecification) =>
+      durations.get(relative(this.ctx.config.root, moduleId)) ?? UNKNOWN_SECONDS;
     // The files of a project stay together, since they share workers.
     const projects = [...new Set(sorted.map(({ project }) => project))];
-    const rank = ({ project, moduleId }: TestSpecification) =>
-      2 * projects.indexOf(project) + (LONGEST.test(moduleId) ? 0 : 1);
-    return sorted.sort((a, b) => rank(a) - rank(b));
+    const placeOf = ({ project }: TestSpecification) => projects.indexOf(project);
+    return sorted.sort((a, b) => placeOf(a) - placeOf(b) || secondsOf(b) - secondsOf(a));
   }
 }

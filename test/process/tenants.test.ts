@@ -53,6 +53,16 @@ const assume = (keys: Keys, tenant: string, more = {}) =>
     ...more,
   });
 
+/** The third node gets its master key from a program, which it runs again only once a minute. */
+function startNode(i: number): void {
+  const masterKey = i === 2 ? `exec:cat ${file('master.key')}` : file('master.key');
+  cluster.nodeArguments = [
+    ...['--auth', '--master-key', masterKey, '--oidc-issuers', provider.url],
+    ...['--audit-log', file(`audit-${i}`), '--audit-keys'],
+  ];
+  cluster.startNode(cluster.nodes[i] as ClusterNode);
+}
+
 beforeAll(async () => {
   provider = await startProvider();
   cluster = await ProcessCluster.start(3);
@@ -60,19 +70,7 @@ beforeAll(async () => {
   folder = dirname((cluster.nodes[0] as ClusterNode).directory);
   await new FlotillaProcess(['keys', 'master', file('master.key')]).finished;
   await Promise.all(cluster.nodes.map((node) => cluster.process(node).end('SIGTERM')));
-  for (const [i, node] of cluster.nodes.entries()) {
-    const masterKey = i === 2 ? `exec:cat ${file('master.key')}` : file('master.key');
-    const audit = ['--audit-log', file(`audit-${i}`), '--audit-keys'];
-    cluster.nodeArguments = [
-      '--auth',
-      '--master-key',
-      masterKey,
-      '--oidc-issuers',
-      provider.url,
-      ...audit,
-    ];
-    cluster.startNode(node);
-  }
+  for (const i of cluster.nodes.keys()) startNode(i);
   await until(
     'the cluster is whole',
     async () => (await asRoot('doctor', '--checks', 'groups')).code === 0,
@@ -295,11 +293,9 @@ test('[O12] the records of all nodes have the units of every tenant, and a node 
 
   const later = new Date(Date.now() + 120_000).toISOString();
   expect(await billed(later)).toEqual({ code: 0, rows: new Set(), stderr: '' });
-  const second = cluster.nodes[1] as ClusterNode;
-  const args = cluster.argumentsOf(second).map((one) => one.replace('audit-2', 'audit-1'));
-  await cluster.process(second).end('SIGTERM');
+  await cluster.process(cluster.nodes[1] as ClusterNode).end('SIGTERM');
   expect(await billed(later)).toMatchObject({ code: 1, stderr: expect.stringContaining('n2 ') });
-  cluster.startWith(second, args);
+  startNode(1);
   await until('it is back', async () => (await asRoot('doctor', '--checks', 'groups')).code === 0);
   await until('it answers', async () => (await billed(later)).code === 0);
   expect((await billed('1h')).rows).toEqual(rows);
@@ -324,7 +320,7 @@ test('[SEC-T2] keys retire waits until every node has the new master key', async
     .poll(async () => (await asRoot('keys', 'retire')).stderr)
     .toMatch(/lack the master key \w+: \w+\n$/);
   expect(await readFile(file('master.key'), 'utf8')).toBe(before);
-  cluster.startNode(cluster.nodes[2] as ClusterNode);
+  startNode(2);
   await until('the old key is retired', async () => (await asRoot('keys', 'retire')).code === 0);
   expect(await readFile(file('master.key'), 'utf8')).toBe(`retired ${before}`);
   expect(await get(backend, 'a', 2)).toBe('AccessDeniedException');

@@ -1,11 +1,12 @@
 import type { World, WorldOptions } from '../../src/sim/index.ts';
+import { BELOW_FLOOR } from './released.ts';
 import { releasedSoftware } from './released-software.ts';
 
-/** The options of a world below the floor. It runs 0.7.0 under `--max-level`, the last release that can run at every level up to its own. */
+/** The options of a world below the floor. It runs 0.7.0 under `--max-level`. */
 export async function olderCluster(
   level: number,
 ): Promise<Pick<WorldOptions, 'beginsOld' | 'released'>> {
-  return { beginsOld: true, released: { ...(await releasedSoftware(9)), level } };
+  return { beginsOld: true, released: { ...(await releasedSoftware(BELOW_FLOOR)), level } };
 }
 
 /** Kills all nodes, and starts these with the present build. By default they all start, and this waits for the newest level. */

@@ -27,6 +27,9 @@ export const RELEASED_LEVELS = Object.keys(RELEASED).map(Number) as ReleasedLeve
 /** The level of the last release, which soak runs and benchmarks use by default. */
 export const LAST_RELEASED = Math.max(...RELEASED_LEVELS) as ReleasedLevel;
 
+/** The level of 0.7.0, the last release that can run at every level up to its own. Tests run it for clusters below the floor. */
+export const BELOW_FLOOR = 9;
+
 /**
  * Builds a released version from the history of this repository, with the packages that it shipped with. Returns the directory. The
  * first call needs the npm registry, and takes half a minute.
