@@ -1,14 +1,12 @@
 import { concatBytes } from '../../base/bytes/index.ts';
 import { InvariantError } from '../../base/invariant/index.ts';
 import type { Pace } from '../../base/ports/index.ts';
-import type { DiskSpeed } from './disk-speed.ts';
 import type { Engine, WantedRange, Write } from './engine.ts';
 import {
   partsFrom,
   pieceCount,
   pieceKeys,
   type Size,
-  SLICE_WRITES,
   type Slice,
   slicesOf,
   splitIntoPieces,
@@ -18,6 +16,7 @@ import {
   USUAL_WRITES,
 } from './flush-pieces.ts';
 import { unpacked } from './packed.ts';
+import { type DiskSpeed, slowCommitSize } from './slow-disk.ts';
 import {
   decodeMarker,
   encodeMarker,
@@ -54,8 +53,7 @@ type Host = { readonly engine: Engine; readonly budget: { readonly speed: DiskSp
  * 3. It applies them, some slices at a time. Meanwhile, readers find the data in the memtable.
  * 4. The last commit has the new applied index, and deletes the pieces and the marker.
  *
- * On a slow disk, the commits are smaller still. They grow as the flush falls behind, which gives it a larger share of the disk than the
- * log, and so slows clients down before they have to be refused.
+ * On a slow disk, the commits are smaller still, and grow as the flush falls behind (slow-disk.ts).
  *
  * If a start finds a commit marker, it reads the pieces into a memtable again, and the next flush continues with step 3.
  */
@@ -145,10 +143,7 @@ export class PartedFlush {
   get #size(): number {
     const urgency = this.#urgency();
     if (urgency === 1) return URGENT_SIZE;
-    if (!this.#speed.isSlow) return 1;
-    const smallest = SLICE_WRITES / USUAL_WRITES;
-    // The square lets memtables grow before clients are slowed down.
-    return smallest * (APPLIED_SIZE_MAX / smallest) ** (urgency ** 2);
+    return this.#speed.isSlow ? slowCommitSize(urgency, APPLIED_SIZE_MAX) : 1;
   }
 
   /**

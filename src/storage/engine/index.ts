@@ -82,6 +82,7 @@ export type { FetchFor } from './prefetcher.ts';
 export { rangeTombstone } from './range-tombstones.ts';
 export { ReplicaState, type ReplicaStateOptions } from './replica-state.ts';
 export { ReplicaStates } from './replica-states.ts';
+export { SLOW_SCRUB_BYTES_PER_MS } from './slow-disk.ts';
 export { SnapshotDamagedError } from './snapshot-format.ts';
 export { SnapshotReader, type SnapshotSource } from './snapshot-reader.ts';
 export { snapshotBytes } from './snapshot-writer.ts';

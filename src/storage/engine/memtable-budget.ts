@@ -1,5 +1,5 @@
 import { InvariantError } from '../../base/invariant/index.ts';
-import { DiskSpeed } from './disk-speed.ts';
+import { DISK_BOUND_SHARE, DiskSpeed, EXTRA_PER_KEY, extendedLimit } from './slow-disk.ts';
 
 /**
  * While applying pauses, at most this fraction of the reserve may wait to be applied, since the effects of the entries must fit into
@@ -8,16 +8,12 @@ import { DiskSpeed } from './disk-speed.ts';
 const WAITING_DIVISOR = 4;
 /** The rest of the memtables is for the entries in flight, and for quiet tables (Q1). */
 export const NEARLY_FULL = 3 / 4;
-/** Memtables take extra memory for at most this many keys, since a restart has to apply them again. */
-const EXTENDED_KEYS_MAX = 200_000;
-/** They take at most this much for each key. Longer values share no page, so that larger flushes would only last longer. */
-const EXTRA_PER_KEY = 4096;
 
 /**
  * Limits the size of the memtables of all replicas of a node together, in bytes (S4).
  *
  * Applying pauses at the limit until a flush is complete. That is the `usual` one, unless flushes fall behind on a slow disk. Then
- * the `extra` is added. Flushes begin as early as ever, but each finds more in its memtable, so that more writes share a page.
+ * the `extra` is added (slow-disk.ts). Flushes begin as early as ever.
  *
  * If the disk is full, the limit includes the `extra`, which a leader or an earlier process may have used. Then no flush succeeds for a long
  * time. Committed entries must still be applied, since consistent reads would fail otherwise (L4). Therefore, there is a reserve from the flush
@@ -62,9 +58,7 @@ export class MemtableBudget {
   }
 
   get #extendedLimit(): number {
-    const byKeys = (EXTENDED_KEYS_MAX * this.#bytes) / this.#keys;
-    const extra = Math.min(this.#extra - this.#retainedBytes, EXTRA_PER_KEY * this.#keys);
-    return Math.max(this.#usual, Math.min(this.#usual + extra, byKeys));
+    return extendedLimit(this.#usual, this.#extra - this.#retainedBytes, this.#bytes, this.#keys);
   }
 
   /** Whether flushes can afford to fall behind, since the disk is slow and the memtables can grow for what they hold. */
@@ -78,9 +72,9 @@ export class MemtableBudget {
     return this.#limit / this.#usual;
   }
 
-  /** Whether flushes fall behind because the disk is slow. Their pauses alone can take the memtables a little into the extra memory. */
+  /** Whether flushes fall behind because the disk is slow. */
   get isDiskBound(): boolean {
-    return this.speed.isSlow && this.extraUsed >= 1 / 8 && !this.isDiskFull;
+    return this.speed.isSlow && this.extraUsed >= DISK_BOUND_SHARE && !this.isDiskFull;
   }
 
   /** How much of the extra memory is used, from 0 to 1. */

@@ -1,8 +1,8 @@
 import { expect, test, vi } from 'vitest';
 import { AT_ONCE } from '../../../src/base/ports/index.ts';
-import { DiskSpeed } from '../../../src/storage/engine/disk-speed.ts';
 import { committedMarker, PartedFlush } from '../../../src/storage/engine/flush.ts';
 import { MemoryEngine, type Write } from '../../../src/storage/engine/index.ts';
+import { DiskSpeed } from '../../../src/storage/engine/slow-disk.ts';
 
 const RECORD = { space: 1, index: 1, term: 1 };
 

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { DiskSpeed } from '../../../src/storage/engine/disk-speed.ts';
+import { DiskSpeed } from '../../../src/storage/engine/slow-disk.ts';
 
 function disk() {
   const speed = new DiskSpeed();
