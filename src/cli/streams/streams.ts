@@ -5,14 +5,16 @@ import { setTimeout } from '../../platform/timers/index.ts';
 import type { Trigger, TriggerOptions } from '../../public-types.ts';
 import {
   caEnvironment,
+  checkTriggerOptions,
   compileFilters,
   HandlerPool,
   isEmulator,
   LOAD_MS,
   lambdaVariables,
+  partsAt,
   patternsIn,
   post,
-  startTrigger,
+  startTriggerWith,
   TIMEOUT_MS,
   urlHandler,
 } from '../../tools/triggers/index.ts';
@@ -76,7 +78,7 @@ export async function tail(
       notice(`the stream of ${table} was disabled, or its table was deleted`);
     hasEnded = true;
   };
-  const running = await start(options, onLoss, onStreamEnd);
+  const running = await start(options, { onLoss, onStreamEnd });
   if (flags.follow) notice(`following the changes of ${table}`);
   await (flags.follow ? whenInterrupted() : running.caughtUp());
   await running.stop();
@@ -215,8 +217,10 @@ function destinationAt(place: string | undefined): TriggerOptions['onFailure'] {
   };
 }
 
-function start(...parameters: Parameters<typeof startTrigger>): Promise<Trigger> {
-  return startTrigger(...parameters).catch((error: Error) => fail(error.message));
+function start(...[options, listeners]: Parameters<typeof partsAt>): Promise<Trigger> {
+  return Promise.try(checkTriggerOptions, options)
+    .then(() => startTriggerWith(options, partsAt(options, listeners)))
+    .catch((error: Error) => fail(error.message));
 }
 
 /** Resolves at the first signal. A later one terminates the process at once. */

@@ -6,7 +6,7 @@ import {
   HandlerPool,
   isEmulator,
   LOAD_MS,
-  startCheckedTrigger,
+  partsAt,
   startTriggerWith,
   urlHandler,
 } from '../triggers/index.ts';
@@ -142,13 +142,10 @@ export class Session {
         ? { timeoutMs, concurrency: isEmulator(target) ? 1 : undefined }
         : { timeoutMs: timeoutMs + LOAD_MS };
     const own = { ...options, ...limits, handler, notice };
-    if (remote)
-      return startCheckedTrigger({
-        ...own,
-        ...remote.options,
-        endpoint,
-        name: `${remote.name}.${id}`,
-      });
+    if (remote) {
+      const all = { ...own, ...remote.options, endpoint, name: `${remote.name}.${id}` };
+      return startTriggerWith(all, partsAt(all));
+    }
     const transport = connect({ endpoint, userAgent: TRIGGER_AGENT });
     const client = clientOn(transport, { ...RETRIES, stopping: this.#stopping.signal });
     const checkpoints = progress.checkpoints(`${options.table}/${id}`, signal);

@@ -16,10 +16,12 @@ export { type Deployment, inLayers, isLooseCommonJs, type Layer } from './deploy
 export { compileFilters, patternsIn } from './filters.ts';
 export { HandlerPool, LOAD_MS } from './handler-pool.ts';
 export { lambdaVariables } from './invoke.ts';
+export { partsAt } from './parts.ts';
+export { checkTriggerOptions } from './public-options.ts';
 export { startResettableTrigger } from './resettable.ts';
 export { TIMEOUT_MS } from './settings.ts';
 export { isExactStream } from './shard-reader.ts';
 export { type TriggerStatus, triggerStatuses } from './status.ts';
 export { describeStream } from './streams.ts';
-export { startCheckedTrigger, startTrigger, startTriggerWith } from './trigger.ts';
+export { startTriggerWith } from './trigger.ts';
 export { isEmulator, post, urlHandler } from './url-handler.ts';

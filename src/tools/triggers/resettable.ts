@@ -1,9 +1,10 @@
 import { cachedCredentials, clusterCredentials } from '../../platform/aws/index.ts';
 import type { Trigger, TriggerOptions } from '../../public-types.ts';
 import { within } from '../client/index.ts';
+import { partsAt } from './parts.ts';
 import { checkTriggerOptions } from './public-options.ts';
 import { checkedSettings, type Settings } from './settings.ts';
-import { type RunningTrigger, startAndExpose, triggerOn } from './trigger.ts';
+import { publicMembers, RunningTrigger } from './trigger.ts';
 
 /** A call that has timed out cannot be stopped, and may never end. A reset waits this long for it, which is within the timeouts of test runners. */
 const OVERDUE_MS = 3_000;
@@ -25,7 +26,9 @@ export async function startResettableTrigger(
     typeof given === 'function'
       ? cachedCredentials(given)
       : (given ?? (await clusterCredentials(options, notice)));
-  return startAndExpose(new ResettableTrigger({ ...options, credentials }, duringResets));
+  const trigger = new ResettableTrigger({ ...options, credentials }, duringResets);
+  await trigger.start();
+  return publicMembers(trigger);
 }
 
 /** A trigger whose cluster may run in the same process. A reset of that cluster stops it, and starts another one in its place. */
@@ -44,14 +47,13 @@ class ResettableTrigger {
     this.#options = options;
     this.#settings = checkedSettings(options);
     this.#duringResets = duringResets;
-    this.#current = triggerOn(options, this.#settings);
+    this.#current = new RunningTrigger(this.#settings, partsAt(options));
   }
 
-  async start(): Promise<string> {
+  async start(): Promise<void> {
     this.#firstStream = await this.#current.start();
     this.#leave = this.#duringResets(this.#options.endpoint, this);
     if (this.#leave) this.#settings.running = new Set();
-    return this.#firstStream;
   }
 
   async caughtUp(): Promise<void> {
@@ -75,7 +77,7 @@ class ResettableTrigger {
       .then(resetTables)
       .finally(() => {
         if (this.#isStopped) return;
-        this.#current = triggerOn(this.#options, this.#settings);
+        this.#current = new RunningTrigger(this.#settings, partsAt(this.#options));
         this.#current.startAfter(this.#firstStream);
       });
     this.#resumed = done.catch(() => {});

@@ -48,8 +48,6 @@ export function checkedSettings(options: Omit<TriggerOptions, 'endpoint'>) {
     calls: new Semaphore(integer('concurrency', 1, 10_000, Number.POSITIVE_INFINITY)),
     /** The promises of the handler that have not settled, even after their timeouts. Only a trigger that can be reset keeps them. */
     running: undefined as Set<Promise<unknown>> | undefined,
-    /** Called while the stream has been read to its end, and before the next one is read, which may be that of another table. */
-    onStreamEnd: undefined as (() => void) | undefined,
     bisect,
     onFailure,
     notice,

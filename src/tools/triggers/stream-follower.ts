@@ -46,6 +46,7 @@ export interface FollowerHost {
   /** A stream that a reset has deleted, whose end is no news. */
   readonly afterReset?: Start | undefined;
   readonly onLoss?: (() => void) | undefined;
+  readonly onStreamEnd?: (() => void) | undefined;
 }
 
 /**
@@ -260,7 +261,7 @@ export class StreamFollower {
     const arns = await listStreamArns(client, settings.table);
     const streamArn =
       arns.find((arn) => isLater(arn, this.#start.streamArn)) ?? (stream ? undefined : arns.at(-1));
-    if (hasEnded) settings.onStreamEnd?.();
+    if (hasEnded) this.#host.onStreamEnd?.();
     if (streamArn === undefined) this.#host.onCaughtUp(at);
     if (streamArn === undefined || !hasEnded) return;
     if (this.#start !== this.#host.afterReset)

@@ -2,18 +2,10 @@ import { setMaxListeners } from 'node:events';
 import { backoffMs } from '../../base/budgets/index.ts';
 import { performance } from '../../platform/timers/index.ts';
 import type { Trigger, TriggerOptions } from '../../public-types.ts';
-import {
-  type ApiClient,
-  clientOn,
-  connect,
-  errorSummary,
-  pause,
-  TRIGGER_AGENT,
-} from '../client/index.ts';
-import { CheckpointTable } from './checkpoint-table.ts';
-import { type Checkpoints, checkpointsInMemory, type Start } from './checkpoints.ts';
+import { errorSummary, pause } from '../client/index.ts';
+import type { Start } from './checkpoints.ts';
 import { firstStart, newestStream } from './first-start.ts';
-import { checkTriggerOptions } from './public-options.ts';
+import { type MakeParts, type Parts, RETRIES } from './parts.ts';
 import { checkedSettings, type Settings } from './settings.ts';
 import { StreamFollower } from './stream-follower.ts';
 
@@ -21,75 +13,23 @@ import { StreamFollower } from './stream-follower.ts';
 const STANDBY_MS = 1_000;
 /** The longest pause after an error of the cluster. An error after a longer time without any counts as the first. */
 const PAUSE_MS_MAX = 5_000;
-/** The retry policy of a single API call. */
-const RETRIES = { pauseMsFirst: 100, pauseMsMax: 400, attemptsMax: 4 };
 
-/** See `startTrigger` in src/index.ts. `onLoss` is called when records may be lost, and `onStreamEnd` as the settings say. */
-export async function startTrigger(
-  options: TriggerOptions,
-  onLoss?: () => void,
-  onStreamEnd?: () => void,
-): Promise<Trigger> {
-  checkTriggerOptions(options);
-  return startAndExpose(triggerOn(options, { ...checkedSettings(options), onStreamEnd }, onLoss));
-}
-
-/** For the options of a template, where Lambda accepts those that have no effect. */
-export async function startCheckedTrigger(options: TriggerOptions): Promise<Trigger> {
-  return startAndExpose(triggerOn(options, checkedSettings(options)));
-}
-
-/** A trigger with a client of its own for the endpoint of the options. */
-export function triggerOn(
-  { endpoint, credentials, ca, region }: TriggerOptions,
-  settings: Settings,
-  onLoss?: () => void,
-): RunningTrigger {
-  const { table, name, checkpointTable } = settings;
-  return new RunningTrigger(settings, (stopping) => {
-    const transport = connect({
-      endpoint,
-      credentials,
-      ca,
-      // The configuration of an SDK may have a function here.
-      tableRegion: (typeof region === 'string' && region) || undefined,
-      userAgent: TRIGGER_AGENT,
-      failover: true,
-    });
-    const client = clientOn(transport, { ...RETRIES, stopping });
-    const checkpoints =
-      name === undefined
-        ? checkpointsInMemory()
-        : new CheckpointTable(client, checkpointTable, `${table}/${name}`, stopping);
-    return { client, checkpoints, onLoss, reportsStuck: true, close: () => client.close() };
-  });
-}
-
-/** Starts a trigger whose client and checkpoints are the caller's. */
-export function startTriggerWith(
+/**
+ * Starts a trigger. `parts` are the caller's own client and checkpoints, or those of `partsAt` for an endpoint. The values of the options
+ * are checked. Options without an effect are accepted, as Lambda does in a template, unless the caller has called `checkTriggerOptions`.
+ */
+export async function startTriggerWith(
   options: Omit<TriggerOptions, 'endpoint'>,
-  parts: Parts,
+  parts: Parts | MakeParts,
 ): Promise<Trigger> {
-  return startAndExpose(new RunningTrigger(checkedSettings(options), () => parts));
-}
-
-interface Parts {
-  readonly client: ApiClient;
-  readonly checkpoints: Checkpoints;
-  /** Called when records may be lost, before later ones are delivered. */
-  readonly onLoss?: (() => void) | undefined;
-  /** Called when the stream cannot be read, before the trigger begins again. */
-  readonly onError?: (error: unknown) => void;
-  /** Whether `caughtUp` rejects if the handler keeps failing. Otherwise it goes on waiting. */
-  readonly reportsStuck?: boolean;
-  readonly close?: () => void;
-}
-
-/** Starts a trigger, and returns its public members. */
-export async function startAndExpose(
-  trigger: Pick<RunningTrigger, 'start' | 'caughtUp' | 'stop'>,
-): Promise<Trigger> {
+  const makeParts = typeof parts === 'function' ? parts : () => parts;
+  const trigger = new RunningTrigger(checkedSettings(options), makeParts);
   await trigger.start();
+  return publicMembers(trigger);
+}
+
+/** Hides all that is not part of the library's `Trigger`. */
+export function publicMembers(trigger: Pick<Trigger, 'caughtUp' | 'stop'>): Trigger {
   return {
     caughtUp: () => trigger.caughtUp(),
     stop: () => trigger.stop(),
@@ -115,10 +55,10 @@ export class RunningTrigger {
   #isStandby = false;
   #running = Promise.resolve();
 
-  constructor(settings: Settings, partsOf: (stopping: AbortSignal) => Parts) {
+  constructor(settings: Settings, makeParts: MakeParts) {
     setMaxListeners(0, this.#stopping.signal);
     this.#settings = settings;
-    this.#parts = partsOf(this.#stopping.signal);
+    this.#parts = makeParts(settings, this.#stopping.signal);
   }
 
   /** Resolves with the ARN of the table's stream. */
@@ -176,7 +116,7 @@ export class RunningTrigger {
   /** Undefined: another process delivers. */
   async #acquire(): Promise<StreamFollower | undefined> {
     const settings = this.#settings;
-    const { client, checkpoints, onLoss } = this.#parts;
+    const { client, checkpoints, onLoss, onStreamEnd } = this.#parts;
     const progress = await checkpoints.acquire();
     if (this.#isStandby !== !progress) {
       const state = progress
@@ -211,6 +151,7 @@ export class RunningTrigger {
       onCaughtUp,
       awaitedAt,
       onLoss,
+      onStreamEnd,
       onStuck,
       afterReset,
     };
