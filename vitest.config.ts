@@ -48,6 +48,7 @@ export default defineConfig({
   test: {
     server: { deps: { external: [/\/dist\//] } },
     globalSetup: 'test/build.ts',
+    setupFiles: process.env['CALLS_DIRECTORY'] ? ['test/nightly/calls-setup.ts'] : [],
     // No test may ask the metadata service of the machine that runs it for credentials.
     env: { AWS_EC2_METADATA_DISABLED: 'true' },
     pool: 'threads',

@@ -1,17 +1,28 @@
 // `npm test`: the quick tier of test/tiers.ts, or the static checks and the tier that TESTS names. A failed step does not stop the
 // later ones. The last line is "N passed, N failed". In the tier `release`, the arguments choose among the parts of test/release-parts.ts.
+// Otherwise they name modules, and only the tests that matter for those run (test/module-tests.ts).
 import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { relative, resolve } from 'node:path';
 import { LAST_DURATIONS, lineOfDuration } from '../test/durations.ts';
-import { Passes, testParts } from '../test/release-parts.ts';
+import { testsOfModules } from '../test/module-tests.ts';
+import { testParts } from '../test/release-parts.ts';
+import { Passes } from '../test/release-passes.ts';
+import { rowOf } from '../test/tiers.ts';
 import { BUILD, runLanes, runSteps, STATIC_CHECKS, vitestStep } from './steps.mjs';
 
-const TIER = ['all', 'release'].find((tier) => tier === process.env.TESTS) ?? 'quick';
+const NAMES = process.argv.slice(2);
+const TIER =
+  ['all', 'release'].find((tier) => tier === process.env.TESTS) ??
+  (NAMES.length > 0 ? 'all' : 'quick');
 const SLOWEST_FILES = 20;
 const ERROR_LINES = 4;
 const ERROR_COLUMNS = 300;
 const REPORTS = 'node_modules/.cache/tests';
 const TIMINGS = `${REPORTS}/timings.txt`;
+/** The projects of Vitest that each step runs. */
+const UNITS = ['unit tests', ['unit']];
+const PROCESSES = ['tests on real processes', ['process', 'alone']];
+const SIMULATIONS = ['the MIT suite and simulated clusters', ['mit', 'sim']];
 /** With this control group, the simulations run beside the other steps, on idle processor time (test/simulation-setup.ts). */
 const { IDLE_CGROUP } = process.env;
 
@@ -25,9 +36,9 @@ const mutants = {
   ],
 };
 const passes = TIER === 'release' ? new Passes('.') : undefined;
-/** The number of tests in the parts that need not run again. */
+/** The number of tests in the files that need not run again. */
 let passedBefore = 0;
-const steps = passes ? releaseSteps(process.argv.slice(2)) : usualSteps();
+const steps = passes ? releaseSteps(NAMES) : NAMES.length > 0 ? moduleSteps(NAMES) : usualSteps();
 const { foreground = [], simulations = [] } = Object.groupBy(steps, ({ isSimulated }) =>
   isSimulated ? 'simulations' : 'foreground',
 );
@@ -59,45 +70,61 @@ process.exitCode =
 function usualSteps() {
   return [
     ...(TIER === 'quick' ? [] : STATIC_CHECKS),
-    testStep('unit tests', ['unit']),
-    testStep('tests on real processes', ['process', 'alone']),
+    testStep(...UNITS),
+    testStep(...PROCESSES),
     ...(TIER === 'quick' ? [] : [mutants]),
-    testStep('the MIT suite and simulated clusters', ['mit', 'sim']),
+    testStep(...SIMULATIONS),
   ];
 }
 
-/** The steps for those of the named parts, or of all, that have not passed for the present source. */
-function releaseSteps(names) {
-  const program = (name, script, entry) => ({
-    name,
-    files: [entry],
-    steps: [{ name, args: [script] }],
+function moduleSteps(names) {
+  const choice = testsOfModules(names);
+  if (typeof choice === 'string') {
+    console.error(choice);
+    process.exit(2);
+  }
+  console.log(choice.summary);
+  return [UNITS, PROCESSES, SIMULATIONS].flatMap(([name, projects]) => {
+    const files = choice.files.filter((file) => projects.includes(rowOf(file)[1]));
+    return files.length > 0 ? testStep(name, projects, files) : [];
   });
+}
+
+/** The steps for the files of the named parts, or of all, that have not passed for their present inputs. */
+function releaseSteps(names) {
+  const program = (name) => {
+    const script = `test/${name}/main.ts`;
+    return { name, files: [script], steps: [{ name, args: [script] }] };
+  };
   const parts = [
     { name: 'checks', files: ['scripts/steps.mjs'], steps: [...STATIC_CHECKS, mutants] },
     ...testParts(),
-    program('clients', 'test/clients/main.ts', 'test/clients/main.ts'),
-    program('containers', 'test/containers/main.ts', 'test/containers/play.ts'),
+    program('clients'),
+    program('containers'),
   ];
   const known = parts.map(({ name }) => name);
   const unknown = names.find((name) => !known.includes(name));
   if (unknown) throw new Error(`there is no part ${unknown}: the parts are ${known.join(', ')}`);
   return parts.flatMap(({ name, projects, files, steps }) => {
     if (names.length > 0 && !names.includes(name)) return [];
-    const due = passes.due(name, files);
+    const before = files.map((file) => passes.testsOf(file));
+    const due = files.filter((_, i) => before[i] === undefined);
+    for (const tests of before) passedBefore += tests ?? 0;
     if (due.length === 0) {
       console.log(`ok: ${name} (has passed before)`);
-      passedBefore += passes.tests(name);
       return [];
     }
     const waiting = new Set(steps ?? [testStep(name, projects, due)]);
     return Array.from(waiting, (step) => ({
       ...step,
       onPassed() {
-        const tests = testsOf(step);
-        if (tests.every(({ status }) => status === 'passed')) waiting.delete(step);
+        if (testsOf(step).every(({ status }) => status === 'passed')) waiting.delete(step);
         // Tests of an older build would prove nothing about this source.
-        if (waiting.size === 0 && !failedSteps.includes(BUILD)) passes.record(name, tests.length);
+        if (waiting.size > 0 || failedSteps.includes(BUILD)) return;
+        const results = filesOf(step);
+        const countOf = (file) =>
+          results.find(({ name }) => name === resolve(file))?.assertionResults.length ?? 0;
+        passes.record(new Map(due.map((file) => [file, countOf(file)])));
       },
     }));
   });

@@ -1,12 +1,11 @@
 import { execFileSync } from 'node:child_process';
-import { mkdtempDisposableSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempDisposableSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { expect, test } from 'vitest';
-import { Passes, readsManual, testParts } from '../release-parts.ts';
+import { testParts } from '../release-parts.ts';
+import { Passes } from '../release-passes.ts';
 import { includesTier, rowOf, testFiles } from '../tiers.ts';
-
-const [READER, OTHER] = ['test/process/drill.test.ts', 'test/house/dist.test.ts'];
 
 test('every file of the tier release is in exactly one part, and no part is empty', () => {
   const wanted = testFiles().filter((file) => includesTier(rowOf(file)[2], 'release'));
@@ -15,26 +14,57 @@ test('every file of the tier release is in exactly one part, and no part is empt
   expect(parts.filter(({ files }) => files.length === 0)).toEqual([]);
 });
 
-test('a file reads the manual also if only a helper of it does', () => {
-  const files = ['test/containers/play.ts', 'test/house/pages.test.ts', READER, OTHER];
-  expect(files.map((file) => readsManual(file))).toEqual([true, true, true, false]);
+test('programs that a test starts, its fixtures and the pages that its helpers read are among its inputs', () => {
+  const passes = new Passes('.');
+  for (const [entry, input] of [
+    ['test/process/endurance.alone.test.ts', 'bench/soak/endurance/plants/leak.mjs'],
+    ['test/process/released-data.test.ts', 'test/fixtures/shifted-clock.mjs'],
+    ['test/raft/transcripts.test.ts', 'test/raft/testdata/election.txt'],
+    ['test/raft/transcripts.test.ts', 'test/nightly/record-calls.ts'],
+    ['test/clients/main.ts', 'test/clients/package.json'],
+    ['test/containers/main.ts', 'test/containers/play.ts'],
+    ['test/containers/main.ts', 'README.md'],
+  ] as const)
+    expect(passes.inputsOf(entry), entry).toContain(input);
 });
 
-test('a pass holds until the source changes, and a change of the manual repeats only its readers', () => {
+test('a pass holds until one of the inputs of its own file changes', () => {
   using folder = mkdtempDisposableSync(join(tmpdir(), 'flotilla-passes-'));
-  const write = (file: string, text: string) => writeFileSync(join(folder.path, file), text);
-  const due = (part = 'one') => new Passes(folder.path).due(part, [READER, OTHER]);
+  const write = (file: string, text: string) => {
+    mkdirSync(dirname(join(folder.path, file)), { recursive: true });
+    writeFileSync(join(folder.path, file), text, { flag: 'a' });
+  };
   execFileSync('git', ['init', '--quiet'], { cwd: folder.path });
-  write('main.ts', 'first');
-  expect(due()).toEqual([READER, OTHER]);
-  new Passes(folder.path).record('one', 7);
-  expect([due(), due('another')]).toEqual([[], [READER, OTHER]]);
+  const [reader, soak, opener, house] = ['a/reader', 'a/soak', 'b/opener', 'house/rules'].map(
+    (name) => `test/${name}.test.ts`,
+  ) as [string, string, string, string];
+  const all = [reader, soak, opener, house];
+  write(reader, "import '../support/pages.ts';");
+  write('test/support/pages.ts', "read('guide.md');");
+  write(soak, "start('bench/soak/main.ts');");
+  write('bench/soak/main.ts', "import '../load.ts';");
+  write('bench/main.ts', "import './reads.ts';");
+  write(opener, "open('../fixtures/old.tgz');");
+  write(house, '');
+  expect(new Passes(folder.path).testsOf(reader)).toBeUndefined();
 
-  write('README.md', 'new');
-  expect(due()).toEqual([READER]);
-  new Passes(folder.path).record('one', 2);
-  expect([due(), new Passes(folder.path).tests('one')]).toEqual([[], 7]);
-
-  write('main.ts', 'second');
-  expect([due(), new Passes(folder.path).tests('one')]).toEqual([[READER, OTHER], 0]);
+  for (const [changed, due] of [
+    ['src/node.ts', all],
+    ['test/setup.ts', all],
+    ['docs/guide.md', [reader, house]],
+    ['test/support/pages.ts', [reader, house]],
+    ['bench/load.ts', [soak, house]],
+    ['bench/reads.ts', [house]],
+    ['test/fixtures/old.tgz', [opener, house]],
+    [opener, [opener, house]],
+    ['test/durations.txt', []],
+  ] as const) {
+    new Passes(folder.path).record(new Map(all.map((file) => [file, 7])));
+    write(changed, '\n');
+    const passes = new Passes(folder.path);
+    expect(
+      all.filter((file) => passes.testsOf(file) !== 7),
+      changed,
+    ).toEqual(due);
+  }
 });

@@ -1,11 +1,11 @@
-// Sums up the files of record-calls.ts: which functions of the portable layers has no process called?
-import { readdirSync, readFileSync, rmSync } from 'node:fs';
-import type { Profiler } from 'node:inspector';
+// Sums up the records of record-calls.ts: which functions of the portable layers has no process called?
+import { readFileSync } from 'node:fs';
 import { SourceMap } from 'node:module';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
+import type { Calls } from './record-calls.ts';
 
-/** Only tests that run in one process are counted, so the layers that need real processes are left out. */
+/** The bundles of real processes are not counted, so the layers that need real processes are left out. */
 const LAYERS = ['api', 'cluster', 'state', 'storage', 'raft', 'base'];
 
 /** V8 reports the initial values of the fields of a class as functions. */
@@ -25,24 +25,20 @@ export class Coverage {
     this.#dist = dist;
   }
 
-  /** Counts the files in `folder` and deletes them. */
-  collect(folder: string): void {
+  add({ scripts }: Calls): void {
     const prefix = `${pathToFileURL(this.#dist)}/`;
-    for (const name of readdirSync(folder)) {
-      for (const { url, functions } of scriptsOf(join(folder, name))) {
-        const file = url.slice(prefix.length);
-        if (!url.startsWith(prefix) || !LAYERS.includes(layerOf(file))) continue;
-        const known = this.#files.get(file) ?? new Map<number, Seen>();
-        this.#files.set(file, known);
-        for (const { functionName, ranges } of functions) {
-          if (INITIALIZERS.test(functionName)) continue;
-          const { startOffset = 0, count = 0 } = ranges[0] ?? {};
-          const seen = known.get(startOffset) ?? { name: functionName, isCalled: false };
-          seen.isCalled ||= count > 0;
-          known.set(startOffset, seen);
-        }
+    for (const { url, functions } of scripts) {
+      const file = url.slice(prefix.length);
+      if (!url.startsWith(prefix) || !LAYERS.includes(layerOf(file))) continue;
+      const known = this.#files.get(file) ?? new Map<number, Seen>();
+      this.#files.set(file, known);
+      for (const { functionName, ranges } of functions) {
+        if (INITIALIZERS.test(functionName)) continue;
+        const { startOffset = 0, count = 0 } = ranges[0] ?? {};
+        const seen = known.get(startOffset) ?? { name: functionName, isCalled: false };
+        seen.isCalled ||= count > 0;
+        known.set(startOffset, seen);
       }
-      rmSync(join(folder, name));
     }
   }
 
@@ -77,12 +73,3 @@ export class Coverage {
 }
 
 const layerOf = (file: string) => file.slice(0, file.indexOf('/'));
-
-function scriptsOf(path: string): Profiler.ScriptCoverage[] {
-  try {
-    return JSON.parse(readFileSync(path, 'utf8'));
-  } catch {
-    // The process was killed while it wrote the file.
-    return [];
-  }
-}

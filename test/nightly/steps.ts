@@ -168,25 +168,24 @@ export function isSeeded(file: string): boolean {
   );
 }
 
-/**
- * The kinds of steps alternate, so that a short night tries some of each. `isWhole` adds the tests that have no seed and run in one
- * process, for the report of coverage. Reports are written to `folder`.
- */
-export function stepsOfRound(isWhole: boolean, folder: string): Step[] {
+/** The tests with seeds, in one step for each kind of world. `isWhole` adds all others, for the reports of calls. */
+export function testSteps(isWhole: boolean, folder: string): Step[] {
   const files = [
-    ...(['sim', 'mit', 'unit'] as const)
-      .flatMap((project) => filesOf(project, 'release'))
-      .filter((file) => isWhole || isSeeded(file)),
-    ...(['process', 'alone'] as const)
-      .flatMap((project) => filesOf(project, 'all'))
-      .filter(isSeeded),
-  ];
+    ...(['sim', 'mit', 'unit'] as const).flatMap((project) => filesOf(project, 'release')),
+    ...(['process', 'alone'] as const).flatMap((project) => filesOf(project, 'all')),
+  ].filter((file) => isWhole || isSeeded(file));
+  const shareOf = (at: number) => files.filter((_, i) => i % WORLDS.length === at);
+  return WORLDS.map((_, at) => tests(shareOf(at), folder));
+}
+
+/** The kinds of steps alternate, so that a short night tries some of each. Reports are written to `folder`. */
+export function stepsOfRound(isWhole: boolean, folder: string): Step[] {
+  const ofTests = testSteps(isWhole, folder);
   return WORLDS.flatMap(([flags, count], at) => {
-    const share = files.filter((_, i) => i % WORLDS.length === at);
     const requests = PROGRAMS[at];
     return [
       worlds(flags, count, folder),
-      tests(share, folder),
+      ofTests[at] as Step,
       MUTANT_STEP,
       ...(requests ? [program(requests[0], requests[1])] : []),
     ];
