@@ -9,6 +9,7 @@ import { outputOf } from '../../cli/commands.ts';
 import {
   type ClusterNode,
   FlotillaProcess,
+  isReadyAt,
   ProcessCluster,
   until,
 } from '../../process/processes.ts';
@@ -322,6 +323,7 @@ test('[M7] the recipes of the manual are exact on three nodes with keys, beside 
   await new FlotillaProcess(['keys', 'master', master]).finished;
   cluster.nodeArguments = ['--auth', '--master-key', master];
   for (const node of cluster.nodes) cluster.startNode(node);
+  await until('the cluster is ready', () => isReadyAt(endpoint));
   const create = ['keys', 'create', 'app', '--policy', 'read-write', '--json'];
   let created = '';
   await until('there is a key', async () => {
