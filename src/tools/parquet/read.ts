@@ -18,7 +18,9 @@ type Options = Pick<ReadOptions, 'keys' | 'types' | 'notice'>;
 const NULL_PARTITIONS = ['__HIVE_DEFAULT_PARTITION__', 'NULL'];
 
 /** The header of a CSV file may begin with the same four letters, but Parquet has no text after them. */
-export async function isParquet({ size, read }: File): Promise<boolean> {
+export async function isParquet({ name, size, read }: File): Promise<boolean> {
+  // A writer that has failed may have left an empty file, which is no empty table.
+  if (/\.parquet$/i.test(name)) return true;
   const head = String.fromCharCode(...(await read(0, Math.min(size, 5))));
   return /^PAR[1E][^ -~\t\r\n]/.test(head);
 }

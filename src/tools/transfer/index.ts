@@ -1,6 +1,6 @@
 /**
  * Moves items between files and tables, and between two endpoints: `flotilla import`, `export`, `undo` and `migrate`, and the many writes of `sql`. It uses only
- * the DynamoDB API, except for the changes in an archive and their undo (`changes.ts`), and never runs in a node.
+ * the DynamoDB API, except for the items and changes in an archive and their undo (`changes.ts`), and never runs in a node.
  *
  * In: clients, names of tables, and paths. Out: items in a table or a file, a `status` that can be read at any time, and a result.
  * Promised: memory does not grow with the data, but for a bit for each row of an import. An import writes nothing before it has

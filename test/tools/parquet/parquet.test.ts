@@ -270,6 +270,8 @@ test('[M3] bad values make bad rows, and a damaged file is refused', async () =>
       expect.any(FormatError),
     ]);
   }
-  expect(await isParquet(fileOf(bytes))).toBe(true);
-  expect(await isParquet(fileOf(Buffer.from('PAR1,PAR2\n')))).toBe(false);
+  expect(await isParquet(fileOf(bytes, 'part-0'))).toBe(true);
+  expect(await isParquet(fileOf(new Uint8Array()))).toBe(true);
+  await expect(rowsOf(new Uint8Array())).rejects.toThrow(/cut off/);
+  expect(await isParquet(fileOf(Buffer.from('PAR1,PAR2\n'), 'a.csv'))).toBe(false);
 });

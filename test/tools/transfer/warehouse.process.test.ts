@@ -149,13 +149,13 @@ test.skipIf(!TOOLS)(
         own.reduce((sum, item) => sum + sizeOfItem(itemOf(item)), 0),
       ]);
     }
-    writeFileSync(shell.path('unite.py'), `${recipe('concat_tables')}\nprint(versions.num_rows)`);
-    expect(Number(await outputOf(shell, 'python unite.py'))).toBeGreaterThan(6_000);
 
-    await outputOf(shell, recipe('acme.parquet').replace('24h', yesterday));
+    await outputOf(shell, recipe('--output acme.parquet').replace('24h', yesterday));
     expect(
       await duckDb(shell, "SELECT count(*) AS n, max(total) AS most FROM 'acme.parquet'"),
     ).toEqual([{ n: 2_000, most: 5_997 }]);
+    writeFileSync(shell.path('sum.py'), recipe('pq.read_table'));
+    expect(await outputOf(shell, 'python sum.py')).toBe('2000 5997000\n');
   },
 );
 
