@@ -14,7 +14,7 @@ import { RATE } from './report/report.ts';
 import { ROUTED, STOCK, scaleOutTitle } from './report/scale-out.ts';
 import { Cluster, untilBalanced } from './systems/cluster.ts';
 import { DynamoDbSystem } from './systems/dynamodb-system.ts';
-import { giveEqualShares, keepCoresAwake, STAYS_WARM } from './systems/equal-shares.ts';
+import { giveEqualShares, keepCoresAwake } from './systems/equal-shares.ts';
 import { startEtcd } from './systems/etcd.ts';
 import type { System } from './systems/system.ts';
 
@@ -109,7 +109,7 @@ async function play(run: RunOf<typeof DEFAULTS>): Promise<void> {
 
   async function startNodes(nodes: number): Promise<Subject[]> {
     const cluster = await new Cluster(
-      { ...run.build(), nodeOptions: STAYS_WARM },
+      run.build(),
       run.directory,
       nodes,
     ).start();

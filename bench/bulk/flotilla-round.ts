@@ -4,7 +4,7 @@ import { quiet } from '../harness/proc.ts';
 import { giveUp, run } from '../harness/processes.ts';
 import type { Build } from '../harness/run.ts';
 import { Cluster, type ClusterNode, untilBalanced } from '../systems/cluster.ts';
-import { giveEqualShares, STAYS_WARM } from '../systems/equal-shares.ts';
+import { giveEqualShares } from '../systems/equal-shares.ts';
 import { BUCKET, indexNameOf, Operator, patiently } from './operator.ts';
 import type { Round, Row } from './round.ts';
 import { EXPORTS, LOADED, REIMPORTED, transfersOf } from './transfers.ts';
@@ -62,14 +62,13 @@ export async function startFlotillaRound(
   const [store, exported] = [join(directory, 'store'), join(directory, EXPORTS)];
   for (const folder of [store, exported]) mkdirSync(folder);
   const buckets = [`${BUCKET}=${input.folder}`, ...(warmUp ? [`${WARM_UP}=${warmUp.folder}`] : [])];
-  const nodeOptions = [...build.nodeOptions, ...(share ? STAYS_WARM : [])];
   const flags = [
     '--backup-store',
     store,
     '--buckets',
     [...buckets, `${EXPORTS}=${exported}`].join(),
   ];
-  const cluster = await new Cluster({ ...build, nodeOptions }, directory, nodes, flags).start();
+  const cluster = await new Cluster(build, directory, nodes, flags).start();
   const operator = new Operator(cluster, input.items);
   // A table gets a shard only in the groups that exist by then.
   await untilBalanced(cluster);

@@ -1,6 +1,7 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { HAPROXY } from '../harness/needs.ts';
+import type { Options } from '../harness/options.ts';
 import { sleep } from '../harness/proc.ts';
 import { giveUp, launch } from '../harness/processes.ts';
 import type { Scenario } from '../harness/scenario.ts';
@@ -12,7 +13,6 @@ import { PLAIN_STAGE } from './options.ts';
 import { onStage, printPhase, printPhaseHeader, progress, type Stage } from './stage.ts';
 
 const MANUAL = join(import.meta.dirname, '..', '..', 'docs', 'operating.md');
-const PER_SECOND = 1000;
 /** Each waits for its response. There are so many that slow answers do not lower the load. */
 const CONNECTIONS = 400;
 /** Under load a replica is always some entries behind. */
@@ -20,16 +20,19 @@ const LAG_MAX = 20;
 /** The balancer takes a node back after two checks, which are a second apart. */
 const RISE_MS = 2_500;
 
-export const rolling: Scenario<typeof PLAIN_STAGE> = {
+/** With `rate` 0, the load is `share` of the capacity. Two builds are compared at the same rate. */
+const DEFAULTS = { ...PLAIN_STAGE, seconds: 3, rate: 1000, 'warm-up': 0 };
+
+export const rolling: Scenario<typeof DEFAULTS> = {
   about:
-    'All nodes are restarted in turn under 1 000 requests a second, behind HAProxy with the configuration of the manual. Nobody repeats a request, and none may fail.',
-  defaults: { ...PLAIN_STAGE, seconds: 3 },
+    'All nodes are [restarted in turn](#a-rolling-restart) under a steady load, behind HAProxy with the configuration of the manual. Nobody repeats a request, and none may fail.',
+  defaults: DEFAULTS,
   tiny: ['--items 200 --seconds 1'],
   needs: [HAPROXY],
   play: onStage(perform),
 };
 
-async function perform(stage: Stage): Promise<void> {
+async function perform(stage: Stage<Options<typeof DEFAULTS>>): Promise<void> {
   const { cluster, options, directory, checks, targets } = stage;
   const count = await stage.fill(0, options.items);
   const file = join(directory, 'haproxy.cfg');
@@ -40,7 +43,10 @@ async function perform(stage: Stage): Promise<void> {
   });
 
   const keys = { order: 'random', first: 0, count } as const;
-  const pace = { kind: 'paced', perSecond: PER_SECOND } as const;
+  const full = stage.load('mix', keys, { kind: 'full' });
+  await (await stage.play('warm-up', full, options['warm-up'])).stop();
+  const perSecond = options.rate || options.share * (await stage.capacityOf(full));
+  const pace = { kind: 'paced', perSecond } as const;
   const load = stage.load('mix', keys, pace, CONNECTIONS, [options.port]);
   const run = await stage.play('load', load, options.seconds);
   for (const node of cluster.nodes) {
@@ -59,7 +65,7 @@ async function perform(stage: Stage): Promise<void> {
   printPhase('three restarts', during);
   const failed = countOf(between(run, 0).failures);
   checks.atMost('failed requests and broken connections', failed, 0);
-  targets.atLeast('requests a second', Math.round(during.perSecond), 0.95 * PER_SECOND);
+  targets.atLeast('requests a second', Math.round(during.perSecond), Math.floor(0.95 * perSecond));
 }
 
 /** The configuration in the manual, with the addresses of this run, and without TLS and repeated attempts to connect. */

@@ -4,7 +4,6 @@ import { row } from '../harness/tables.ts';
 import type { Judges, Verdicts } from '../harness/verdicts.ts';
 import { Cluster, type Shape } from '../systems/cluster.ts';
 import { definitionOf } from '../systems/definitions.ts';
-import { STAYS_WARM } from '../systems/equal-shares.ts';
 import { Histogram } from './load/histogram.ts';
 import type { Keys, Load, Pace, Second, Work } from './load/load.ts';
 import { LoadProcess, type LoadRun } from './load/load-process.ts';
@@ -60,8 +59,7 @@ export class Stage<Values extends StageOptions = StageOptions> implements Judges
     this.checks = checks;
     this.targets = targets;
     const sharePercent = options['node-share'];
-    const nodeOptions = sharePercent ? STAYS_WARM : [];
-    const build = { name: 'Flotilla', tree, firstPort: options.port, nodeOptions };
+    const build = { name: 'Flotilla', tree, firstPort: options.port, nodeOptions: [] };
     this.cluster = new Cluster(build, directory, 3, flags, {
       ...shape,
       sharePercent,

@@ -5,8 +5,6 @@ import { launch } from '../harness/processes.ts';
 
 /** With Kubernetes' period of 100 ms, a node would stand still for most of a tick of Raft. */
 const PERIOD_MS = 20;
-/** V8 drops compiled code while a cluster waits for its turn, and a limited node would need a minute to get it back. */
-export const STAYS_WARM = ['--no-memory-reducer', '--no-flush-bytecode'];
 
 export function giveEqualShares(pids: Iterable<number>, percent: number): void {
   for (const pid of pids) {

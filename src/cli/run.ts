@@ -1,9 +1,14 @@
 import { CommanderError } from 'commander';
 import { UNDECODABLE } from '../base/bytes/index.ts';
+import { stayWarm } from '../platform/system/index.ts';
+import { setTimeout } from '../platform/timers/index.ts';
 import { Failure, fail } from './output/fail.ts';
 import { printError } from './output/print.ts';
 import { clipped } from './output/table.ts';
 import { program } from './program.ts';
+
+/** V8 neither uses nor fills its cache of compiled code once a flag has changed, so only a command that lasts changes any. In milliseconds. */
+const LASTING_MS = 5_000;
 
 /** Runs the command that the arguments of the process name. */
 export async function run(): Promise<void> {
@@ -15,6 +20,7 @@ export async function run(): Promise<void> {
   // Node.js has put this character in place of each byte that is not UTF-8, and it must not be stored or compared instead of a letter.
   const misread = process.argv.slice(2).find((argument) => argument.includes(UNDECODABLE));
   if (misread !== undefined) fail(`an argument is not in UTF-8: ${clipped(misread)}`);
+  setTimeout(stayWarm, LASTING_MS).unref();
   try {
     await program.parseAsync();
   } catch (error) {

@@ -16,7 +16,7 @@ export { openFiles, openFilesMax } from './open-files.ts';
 export { anonymousMemoryBytes, processorMs, residentMemoryBytes } from './process-usage.ts';
 export { nodeRandom } from './random.ts';
 export { availableResources, type Resources } from './resources.ts';
-export { nativeChecksums, prepareRuntime, tuneRuntime } from './runtime.ts';
+export { nativeChecksums, prepareRuntime, stayWarm, tuneRuntime } from './runtime.ts';
 export {
   appendLineSync,
   decodeText,

@@ -27,9 +27,33 @@ const LONG_RUN_FLAGS: readonly Flag[] = [
   ['--invocation-count-for-turbofan=600', /invocation.count.for.turbofan/],
 ];
 
+/** The largest value of a flag. As milliseconds, it is 25 days. */
+const NEVER = 2 ** 31 - 1;
+/**
+ * Optimised code refers to the hidden classes of the objects that it handles, and is discarded when one of them is collected. Between two
+ * requests, most classes of a request have no instance. V8 usually keeps such classes, but not in the collections of its memory reducer, which
+ * runs when a process has been quiet for some seconds. The next requests would then take several times as long, until all is compiled again.
+ *
+ * These flags only move thresholds, so they may be set at any time. `--no-memory-reducer` has no effect once V8 runs, and
+ * `--memory-reducer-gc-count=0` crashes a process whose reducer has just begun.
+ */
+const WARM_FLAGS: readonly Flag[] = [
+  [`--memory-reducer-delay-ms=${NEVER}`, /memory.reducer/],
+  [`--gc-memory-reducer-start-delay-ms=${NEVER}`, /memory.reducer/],
+  [`--retain-maps-for-n-gc=${NEVER >> 1}`, /retain.maps/],
+  // A function that no request has needed for six collections would lose its bytecode, and all that V8 has learnt about it.
+  [`--bytecode-old-age=${NEVER}`, /bytecode.old.age/],
+];
+
+/** Lets all threads of the process keep their compiled code through pauses. A library must leave this to its host. */
+export function stayWarm(): void {
+  setFlags(WARM_FLAGS);
+}
+
 /** Must be called before a node starts in a process of its own, so that its recovery gains, too. */
 export function prepareRuntime(cores = availableResources().cores): void {
   if (cores === 1 && !isGiven(/concurrent.marking(?![-_])/)) markOnMainThread();
+  stayWarm();
   // The first buffer that goes to another thread makes V8 discard all optimised code that reads bytes. Now there is none yet.
   const buffer = new ArrayBuffer(1);
   structuredClone(buffer, { transfer: [buffer] });
@@ -47,6 +71,11 @@ function markOnMainThread(): void {
   setFlagsFromString('--no-concurrent-marking');
 }
 
+/** Flags that the operator has given stay in force. */
+function setFlags(flags: readonly Flag[]): void {
+  for (const [flag, given] of flags) if (!isGiven(given)) setFlagsFromString(flag);
+}
+
 function isGiven(flag: RegExp): boolean {
   return flag.test([...process.execArgv, process.env['NODE_OPTIONS'] ?? ''].join(' '));
 }
@@ -56,8 +85,7 @@ function isGiven(flag: RegExp): boolean {
  * called after the start, since V8 does not use its cache of compiled code once a flag has changed.
  */
 export function tuneRuntime({ isForTests = false } = {}): void {
-  const flags = isForTests ? FLAGS : [...FLAGS, ...LONG_RUN_FLAGS];
-  for (const [flag, given] of flags) if (!isGiven(given)) setFlagsFromString(flag);
+  setFlags(isForTests ? FLAGS : [...FLAGS, ...LONG_RUN_FLAGS]);
   trimHeapRegularly(pathOfKoffi());
   if (process.platform === 'linux') lowerHelperThreads();
 }

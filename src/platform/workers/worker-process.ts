@@ -3,7 +3,7 @@ import { createRequire } from 'node:module';
 import { constants, setPriority } from 'node:os';
 import { setFlagsFromString } from 'node:v8';
 import type * as Koffi from 'koffi';
-import { trimHeapRegularly } from '../system/index.ts';
+import { stayWarm, trimHeapRegularly } from '../system/index.ts';
 
 /** What a worker is told together with its program. */
 export interface WorkerStart {
@@ -26,6 +26,7 @@ export function serveNode(
   if (isLowest && process.platform === 'linux') lowerAllThreads(koffi);
   // Helper threads of the same priority would only be waited for.
   setFlagsFromString('--no-parallel-scavenge');
+  stayWarm();
   trimHeapRegularly(koffi);
   process.on(
     'message',

@@ -2,6 +2,7 @@
 import { pathToFileURL } from 'node:url';
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
+import { stayWarm } from '../../platform/system/index.ts';
 import {
   clearTimeout,
   performance,
@@ -61,6 +62,7 @@ let collectGarbage: (() => void) | undefined;
 
 await respond(async () => {
   const handler = await load();
+  stayWarm();
   process.on('message', (call: Call) => void respond(() => run(handler, call), true));
 });
 
