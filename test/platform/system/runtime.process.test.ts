@@ -1,5 +1,6 @@
-import { spawnSync } from 'node:child_process';
-import { expect, test } from 'vitest';
+import { spawn, spawnSync } from 'node:child_process';
+import { createInterface } from 'node:readline';
+import { expect, onTestFinished, test } from 'vitest';
 
 const RUNTIME = new URL('../../../src/platform/system/runtime.ts', import.meta.url);
 /** V8's tag for cached code is a hash of its flags. The program prints whether that has changed. */
@@ -58,4 +59,29 @@ test.each([
 ])('[H6] with %i cores and the flags %j, V8 marks concurrently: %s', (cores, flags, expected) => {
   const { status, stderr, stdout } = run(markingProgram(cores), ...flags);
   expect([status, stderr, !stdout.includes('--no-concurrent-marking')]).toEqual([0, '', expected]);
+});
+
+/** Leaves garbage behind, and then does nothing. It hides the short delays of the memory reducer, which would count as the operator's. */
+const quietProgram = (preparation: string) => `
+  import { prepareRuntime } from '${RUNTIME}';
+  process.execArgv.length = 0;
+  ${preparation}
+  Array.from({ length: 1_000_000 }, (_, i) => ({ i }));
+  gc();
+  process.stdin.resume();`;
+
+test.each([
+  ['a node puts it off for weeks', 'prepareRuntime(2);', /waiting for \d{10} ms/],
+  ['another process runs it', '', /started GC/],
+])('the memory reducer of V8 discards compiled code, and %s', async (_, preparation, expected) => {
+  const delays = ['--memory-reducer-delay-ms=100', '--gc-memory-reducer-start-delay-ms=2000'];
+  const flags = [...delays, '--trace-memory-reducer', '--expose-gc', '--input-type=module'];
+  const child = spawn(process.execPath, [...flags, '-e', quietProgram(preparation)]);
+  onTestFinished(() => void child.kill('SIGKILL'));
+  let decision: string | undefined;
+  for await (const line of createInterface({ input: child.stdout })) {
+    decision = /started GC|waiting for \d{10} ms/.exec(line)?.[0];
+    if (decision) break;
+  }
+  expect(decision).toMatch(expected);
 });
