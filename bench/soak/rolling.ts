@@ -20,14 +20,14 @@ const LAG_MAX = 20;
 /** The balancer takes a node back after two checks, which are a second apart. */
 const RISE_MS = 2_500;
 
-/** With `rate` 0, the load is `share` of the capacity. Two builds are compared at the same rate. */
-const DEFAULTS = { ...PLAIN_STAGE, seconds: 3, rate: 1000, 'warm-up': 0 };
+/** Without a `rate`, the load is `share` of the capacity. Two builds are compared at the same rate. */
+const DEFAULTS = { ...PLAIN_STAGE, seconds: 3, rate: 0, 'warm-up': 20 };
 
 export const rolling: Scenario<typeof DEFAULTS> = {
   about:
     'All nodes are [restarted in turn](#a-rolling-restart) under a steady load, behind HAProxy with the configuration of the manual. Nobody repeats a request, and none may fail.',
   defaults: DEFAULTS,
-  tiny: ['--items 200 --seconds 1'],
+  tiny: ['--items 200 --seconds 1 --rate 1000 --warm-up 1'],
   needs: [HAPROXY],
   play: onStage(perform),
 };
