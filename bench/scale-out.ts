@@ -108,11 +108,7 @@ async function play(run: RunOf<typeof DEFAULTS>): Promise<void> {
   judge();
 
   async function startNodes(nodes: number): Promise<Subject[]> {
-    const cluster = await new Cluster(
-      run.build(),
-      run.directory,
-      nodes,
-    ).start();
+    const cluster = await new Cluster(run.build(), run.directory, nodes).start();
     const through = (
       name: string,
       route?: 'leader' | 'replicas',
