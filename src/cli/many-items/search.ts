@@ -30,7 +30,8 @@ export async function searchFor(table: Table, statement: Statement): Promise<Sea
   const { terms } = statement.where;
   const local = terms.filter((term) => namesInCondition(term).length === 0);
   const input = inputOf(table, terms, local);
-  return { way: 'a Scan', input, matches: matcherOf(local) };
+  const unfiltered = { input: inputOf(table, terms, terms) };
+  return { way: 'a Scan', input, unfiltered, matches: matcherOf(local) };
 }
 
 /** A Query for each partition key that the condition allows. Undefined unless they find every matching item exactly once. */
@@ -66,12 +67,15 @@ function queriesOf(table: Table, statement: Statement, index?: Members): Search 
     return read.length === 0 || read.some((name) => names.includes(name));
   });
   const ofIndex = index && { IndexName: index['IndexName'], ConsistentRead: false };
+  const queriesWithout = (terms: readonly Condition[]): Search['queries'] & object =>
+    keyConditions.map((key) => [
+      index ? 'FlotillaQueryIndex' : 'Query',
+      { ...inputOf(table, where.terms, terms, key), ...ofIndex },
+    ]);
   return {
     way: index ? `the index ${index['IndexName']}` : 'the key',
-    queries: keyConditions.map((key) => [
-      index ? 'FlotillaQueryIndex' : 'Query',
-      { ...inputOf(table, where.terms, local, key), ...ofIndex },
-    ]),
+    queries: queriesWithout(local),
+    unfiltered: { queries: queriesWithout(where.terms) },
     matches: matcherOf(local),
   };
 }

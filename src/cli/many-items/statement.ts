@@ -63,8 +63,9 @@ export class Statement {
     return !this.update || truthOf(condition, this.#facts) === false;
   }
 
-  /** Whether the item has all that the statement is certain to leave. */
+  /** Whether the item has all that the statement is certain to leave. A DELETE leaves no item. */
   hasLeft(item: Item): boolean {
+    if (!this.update) return false;
     return this.#facts.every(([path, state]) => {
       const value = valueAt(item, path);
       if (typeof state === 'string') return state === (value ? 'present' : 'missing');

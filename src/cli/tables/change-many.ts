@@ -3,6 +3,7 @@ import { timeText } from '../../cluster/backups/index.ts';
 import { type ApiClient, errorSummary } from '../../tools/client/index.ts';
 import type { Members } from '../../tools/formats/index.ts';
 import { BulkWrite, itemOf, Table, TableReplaced } from '../../tools/transfer/index.ts';
+import { QUOTES, refuseConstants, riskyNames } from '../many-items/mistakes.ts';
 import { searchFor } from '../many-items/search.ts';
 import { Statement } from '../many-items/statement.ts';
 import { print, printJson, printPage } from '../output/print.ts';
@@ -14,6 +15,8 @@ const SAMPLE_ITEMS = 5;
 const SAMPLE_ITEMS_MAX = 100;
 
 export interface ManyItemsFlags {
+  readonly endpoint: string;
+  readonly allowAbsent?: boolean;
   readonly values?: readonly Members[];
   readonly limit?: number;
   readonly yes?: boolean;
@@ -32,6 +35,7 @@ export async function changeMany(
   const { yes, limit = SAMPLE_ITEMS, values } = flags;
   if (yes && flags.limit) throw new Error('--limit only sets the size of the sample, and no write');
   const statement = new Statement(text, values);
+  refuseConstants(statement.where.terms);
   const table = await Table.find(api, statement.table);
   if (!table) throw new Error(`there is no table ${statement.table}`);
   const key = statement.update?.find(({ path }) => table.keyNames.includes(path[0]));
@@ -58,6 +62,7 @@ export async function changeMany(
     endsMatch: statement.ends(statement.where),
     hasLeft: (item) => statement.hasLeft(itemOf(item)),
     job,
+    endpoint: flags.endpoint,
     progressFile: flags.state ?? `flotilla-sql-${table.name.slice(0, 200)}-${job.slice(0, 8)}.json`,
     unitsPerSecond: flags.maxUnits,
     onBegin: (from) =>
@@ -67,7 +72,17 @@ export async function changeMany(
     notice: session.notice,
   });
   const { status } = running;
-  const all = statement.where.terms.length === 0 ? ', which is all of them' : '';
+  // An attribute that the update fills in or removes may well be absent.
+  const known = [...table.keyNames, ...(statement.update ?? []).map(({ path }) => path[0])];
+  const absentOf = async (names: readonly string[]) => {
+    const asked = flags.allowAbsent ? [] : names.filter((name) => !known.includes(name));
+    const [name] = await running.absent(asked);
+    return name === undefined
+      ? undefined
+      : `no item that is searched has an attribute ${JSON.stringify(name)}`;
+  };
+  const mistake = await absentOf(riskyNames(statement.where.terms));
+  if (mistake) throw new Error(`${mistake}. ${QUOTES}. If the name is right, add --allow-absent`);
   const expected = search.queries ? 0 : Number(table.description['ItemCount']);
   session.showProgress(() => {
     const whole = expected > status.read ? ` of about ${expected}` : '';
@@ -76,7 +91,8 @@ export async function changeMany(
   });
   if (!yes) {
     const sample = await running.preview(Math.min(limit, SAMPLE_ITEMS_MAX));
-    const { matched } = status;
+    const { matched, read } = status;
+    const all = matched > 0 && matched === read && !search.queries ? ', which is all of them' : '';
     session.endProgress();
     if (isJson) printJson({ table: table.name, isDone: false, matched, sample });
     else {

@@ -96,6 +96,7 @@ export function addTableCommands(program: CommandWithExample): void {
     .option('--limit <n>', 'print at most this many items', wholeNumber(1, Number.MAX_SAFE_INTEGER))
     .option('--consistent', 'read consistently')
     .option('--yes', 'run an UPDATE or DELETE without the whole key, instead of a preview')
+    .option('--allow-absent', 'let its condition name attributes that no item has')
     .option(
       '--max-units <n>',
       'the capacity units that it may use each second',

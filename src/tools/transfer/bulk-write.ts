@@ -1,6 +1,6 @@
 import { rm } from 'node:fs/promises';
 import { Semaphore } from '../../base/budgets/index.ts';
-import { performance } from '../../platform/timers/index.ts';
+import { performance, RealDate } from '../../platform/timers/index.ts';
 import { errorSummary, forEach, mayHaveRun, OutcomeUnknownError, pause } from '../client/index.ts';
 import { type Members, membersOf, objectsOf } from '../formats/index.ts';
 import { CapacityLimit } from './capacity-limit.ts';
@@ -18,6 +18,8 @@ const IN_FLIGHT = { pages: 3, batches: 16 };
 const PROMPT_MS = 100;
 const REST_MS_MAX = 1_000;
 const SAVE_MS = 1_000;
+/** A later command is a new job, for which other items may match. It does not go on from the cursors. */
+const CURSORS_LIFE_MS = 3_600_000;
 /** The errors of a statement that no repetition cures. */
 const FINAL_ERRORS = /^(Validation|AccessDenied|ItemCollectionSizeLimitExceeded)/;
 const NO_RESPONSE = { Code: 'InternalServerError', Message: 'the response was lost' };
@@ -27,6 +29,8 @@ export interface Search {
   readonly way: string;
   readonly input?: object;
   readonly queries?: readonly SegmentRead[];
+  /** The same reads without a filter. They return the attributes that the condition names. */
+  readonly unfiltered: Pick<Search, 'input' | 'queries'>;
   readonly matches: (item: Members) => boolean;
 }
 
@@ -41,6 +45,8 @@ export interface BulkWriteOptions {
   readonly hasLeft: (item: Members) => boolean;
   /** It differs between tables and statements. */
   readonly job: string;
+  /** A copy of a cluster has the same tables, and perhaps other items. */
+  readonly endpoint: string;
   readonly progressFile: string;
   readonly unitsPerSecond: number | undefined;
   /** Gets a time of the archive that is before the first write, if there is one. */
@@ -56,6 +62,8 @@ interface SavedRun {
   readonly format: typeof FORMAT;
   readonly job: string;
   readonly way: string;
+  readonly endpoint: string;
+  readonly time: number;
   readonly from: number | undefined;
   readonly cursors: Cursor[];
   readonly counts: Counts;
@@ -86,6 +94,19 @@ export class BulkWrite {
     this.#head = `{"Statement":${JSON.stringify(text)},"Parameters":[${values}`;
   }
 
+  /** Those of the condition's attributes that no item of the search has. It reads only until it has seen each. */
+  async absent(names: readonly string[]): Promise<string[]> {
+    const { input, queries } = this.#options.search.unfiltered;
+    let [left, hasItems] = [[...new Set(names)], false];
+    if (left.length === 0) return [];
+    for await (const page of pagesOf(this.#table, this.#start(), input, this.#limit, queries)) {
+      hasItems ||= page.items.length > 0;
+      left = left.filter((name) => !page.items.some((item) => Object.hasOwn(item, name)));
+      if (left.length === 0) break;
+    }
+    return hasItems ? left : [];
+  }
+
   /** Counts the items, and resolves with the first ones. */
   async preview(count: number): Promise<Members[]> {
     const keys: Members[] = [];
@@ -98,13 +119,16 @@ export class BulkWrite {
 
   /** Resolves with the times of the archive between which all writes are, as far as it has them. */
   async run(): Promise<{ from: number | undefined; to: number | undefined }> {
-    const { progressFile, job, search, endsMatch, notice } = this.#options;
+    const { progressFile, job, endpoint, search, endsMatch, notice } = this.#options;
     const saved = await readSaved<SavedRun>(progressFile, FORMAT);
     if (saved && saved.job !== job)
       throw new Error(`${progressFile} belongs to another statement or table: choose another file`);
     const from = saved ? saved.from : await this.#present();
     // If written items no longer match, the search begins anew. It then also finds those that have come while the command was away.
-    const goesOn = !endsMatch && saved?.way === search.way;
+    const isRecent = saved && Math.abs(RealDate.now() - saved.time) < CURSORS_LIFE_MS;
+    const goesOn =
+      !endsMatch && isRecent && saved.way === search.way && saved.endpoint === endpoint;
+    if (saved && !goesOn && !endsMatch) notice('beginning anew, since other items may match now');
     const cursors = goesOn ? saved.cursors : this.#start();
     const counts = { changed: 0, skipped: 0, failed: 0 };
     if (saved && (goesOn || endsMatch)) {
@@ -119,9 +143,15 @@ export class BulkWrite {
     const open = new Set<readonly Members[]>();
     const writing: Promise<void>[] = [];
     let savedAt = 0;
-    const head = { format: FORMAT, job, way: search.way, from } as const;
+    const head = { format: FORMAT, job, way: search.way, endpoint, from } as const;
     const save = async () => {
-      const run: SavedRun = { ...head, cursors, counts, open: [...open].flat() };
+      const run: SavedRun = {
+        ...head,
+        time: RealDate.now(),
+        cursors,
+        counts,
+        open: [...open].flat(),
+      };
       await replaceFile(progressFile, JSON.stringify(run));
       [savedAt, this.canResume] = [performance.now(), true];
     };

@@ -1,4 +1,4 @@
-import { existsSync, readdirSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { adminFor } from '../../../src/cli/client/connection-flags.ts';
@@ -121,7 +121,7 @@ describe('in one process', () => {
     for (const [statement, count, way] of [
       ['DELETE FROM $T', 40, 'a Scan'],
       ["DELETE FROM $T WHERE begins_with(pk, 'acme#') AND 1 = 1", 20, 'a Scan'],
-      ['DELETE FROM $T WHERE "a ""b"".c"[0].d IN [1, 2] OR 1 IS NULL', 2, 'a Scan'],
+      ['DELETE FROM $T WHERE "a ""b"".c"[0].d IN [1, 2] OR 1 = 2', 2, 'a Scan'],
       ["DELETE FROM $T WHERE pk = 'acme#0' AND 10 < sk AND sk <> 20 AND n = 0", 1, 'the key'],
       ["DELETE FROM $T WHERE pk IN ['acme#0', 'acme#2', 'acme#0', '', 7]", 8, 'the key'],
       ["DELETE FROM $T WHERE pk = 'acme#0' AND n = 1 OR pk = 'acme#2' AND n = 0", 4, 'the key'],
@@ -246,9 +246,60 @@ describe('in one process', () => {
       stderr: expect.stringContaining('interrupted; the same command resumes'),
     });
     expect((await write('DELETE FROM $T')).stderr).toContain('belongs to another statement');
-    expect(await write(statement)).toMatchObject({ ...counts, skipped: 0, code: 0 });
+    const stderr = expect.stringContaining('resuming');
+    expect(await write(statement, {}, proxy)).toMatchObject({
+      ...counts,
+      skipped: 0,
+      stderr,
+      code: 0,
+    });
     expect((await items()).map(({ n }) => n)).toEqual(Array(left).fill(N(1)));
     expect(existsSync(state)).toBe(false);
+  });
+
+  test('[M7] a typing mistake that matches all items or none is refused', async () => {
+    const { write, items } = await scene(10, (i) => (i === 9 ? { region: S('eu') } : {}));
+    for (const [where, message] of [
+      ['region <> "eu"', 'an attribute "eu"'],
+      ['begins_with(pk, "acme#")', 'an attribute "acme#"'],
+      ["regoin <> 'eu'", 'an attribute "regoin"'],
+      ["pk = 'other#9' AND NOT (n = 1 OR regoin IN ['eu'])", 'an attribute "regoin"'],
+      ['constructor IS MISSING', 'an attribute "constructor"'],
+      ["'region' <> 'eu'", 'names no attribute'],
+      ["n = 1 OR 'region' IS NOT MISSING", 'names no attribute'],
+    ])
+      expect(await write(`DELETE FROM $T WHERE ${where}`), where).toEqual({
+        code: 1,
+        stderr: expect.stringContaining(String(message)),
+      });
+    expect(await items()).toHaveLength(10);
+    expect(await write("DELETE FROM $T WHERE region <> 'eu'")).toMatchObject({ deleted: 9 });
+    const meant = await write('DELETE FROM $T WHERE keep IS MISSING', { allowAbsent: true });
+    expect(meant).toMatchObject({ deleted: 1, code: 0 });
+    expect(await write("DELETE FROM $T WHERE region <> 'eu'")).toMatchObject({ code: 0 });
+  });
+
+  test.each([
+    ['an old file', { time: 0 }],
+    ['the file of another endpoint', { endpoint: 'http://127.0.0.1:1' }],
+  ])('[M7] %s hides no item', async (_, change) => {
+    const { write, state, items } = await scene(4);
+    const statement = 'UPDATE $T SET n = 1';
+    await write(statement, {}, await batchesThrough(() => ({ error: 'AccessDeniedException' })));
+    const saved = JSON.parse(readFileSync(state, 'utf8'));
+    const atEnd = { cursors: saved.cursors.map(() => 'end'), open: [] };
+    writeFileSync(state, JSON.stringify({ ...saved, ...atEnd, endpoint, ...change }));
+    expect(await write(statement)).toMatchObject({ updated: 4, code: 0 });
+    expect((await items()).map(({ n }) => n)).toEqual(Array(4).fill(N(1)));
+  });
+
+  test('[M7] an item that has stopped matching during an interruption is not counted as deleted', async () => {
+    const { write, put, items } = await scene(1);
+    const statement = 'DELETE FROM $T WHERE n = 0';
+    await write(statement, {}, await batchesThrough(() => ({ error: 'AccessDeniedException' })));
+    await put({ ...keyOf(0), n: N(1) });
+    expect(await write(statement)).toMatchObject({ deleted: 0, skipped: 1, code: 0 });
+    expect(await items()).toHaveLength(1);
   });
 
   test('a table that is deleted meanwhile ends the command', async () => {
