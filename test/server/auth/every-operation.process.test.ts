@@ -10,6 +10,7 @@ import { OPERATIONS, OWN_OPERATIONS } from '../../../src/api/dynamodb/operations
 import { NEWEST_LEVEL } from '../../../src/base/levels/index.ts';
 import { send } from '../../../src/cli/client/send.ts';
 import { type StartOptions, settingsOf } from '../../../src/cli/start/start-options.ts';
+import { Router } from '../../../src/cluster/router/router.ts';
 import type { Credentials } from '../../../src/platform/sigv4/index.ts';
 import { MasterKeys } from '../../../src/server/auth/index.ts';
 import { type Server, startServer } from '../../../src/server/startup/index.ts';
@@ -282,4 +283,13 @@ describe('jobs', () => {
       });
     },
   );
+});
+
+test('a key over its limit cannot make all shards wait for an index', async () => {
+  const waits = vi.spyOn(Router.prototype, 'awaitIndexes');
+  const body = PRICED['FlotillaQueryIndex']?.[0]?.body as object;
+  expect(errorIn(await call(keys.broke, 'FlotillaQueryIndex', body))).toMatch(/Exceeded|Throttl/);
+  expect(waits).not.toHaveBeenCalled();
+  await ok('FlotillaQueryIndex', body);
+  expect(waits).toHaveBeenCalledOnce();
 });

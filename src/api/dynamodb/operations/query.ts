@@ -3,7 +3,7 @@ import type { Call } from '../call.ts';
 import { accept } from '../decode/attributes.ts';
 import { optional, structure } from '../decode/collections.ts';
 import { boolean, type Decoded, string } from '../decode/shape.ts';
-import { ApiError, validationError } from '../errors.ts';
+import { validationError } from '../errors.ts';
 import { parseCondition } from '../expression/condition.ts';
 import type { KeyConditions } from '../expression/key-condition.ts';
 import type { Placeholders } from '../expression/placeholders.ts';
@@ -75,7 +75,7 @@ function run(parameters: Parameters, call: Call, awaitsIndex: boolean): Promise<
     const reverse = parameters.ScanIndexForward === false;
     const sort = source.sort[0] && conditions.get(source.sort[0].name);
     call.route?.uses(source.reads, range.partition.hash, 'read', source.partition);
-    const plan = {
+    return readPage(call, parameters, source, {
       range: startKey ? restOfQuery(source, range, sort !== undefined, startKey, reverse) : range,
       goesOn: hasPages(source),
       // The keys of an index may repeat, so that more items can follow at its bound.
@@ -84,11 +84,7 @@ function run(parameters: Parameters, call: Call, awaitsIndex: boolean): Promise<
       reverse,
       filter,
       projection,
-    };
-    if (!awaitsIndex) return readPage(call, parameters, source, plan);
-    return call.database.awaitIndexes(table).then((isCurrent) => {
-      if (!isCurrent) throw new ApiError('ThrottlingException', 'The index is behind its table');
-      return readPage(call, { ...parameters, ConsistentRead: true }, source, plan);
+      awaitsIndex,
     });
   });
 }

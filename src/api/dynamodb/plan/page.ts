@@ -20,7 +20,7 @@ import {
   readUnits,
   sumOfCosts,
 } from '../encode/capacity.ts';
-import { validationError } from '../errors.ts';
+import { ApiError, validationError } from '../errors.ts';
 import { onlyError } from '../validate/violations.ts';
 import { charge, withinLimits } from './charges.ts';
 import type { PlannedFilter } from './filter.ts';
@@ -80,6 +80,8 @@ interface PlannedPage {
   readonly reverse: boolean;
   readonly filter: PlannedFilter;
   readonly projection: Projection | undefined;
+  /** The read is consistent, and first waits until the global indexes have all writes of the table. */
+  readonly awaitsIndex?: boolean;
 }
 
 /** Reads one page and makes the response. Rejects with an ApiError. */
@@ -100,9 +102,14 @@ export async function readPage(
     projection: plan.projection,
     select,
     limit: input.Limit,
-    consistent: input.ConsistentRead ?? false,
+    consistent: plan.awaitsIndex || (input.ConsistentRead ?? false),
   };
-  const page = await paidPage(call, source, plan.range, () => fetchPage(call, source, request));
+  const page = await paidPage(call, source, plan.range, async () => {
+    // This asks every shard of the table, which a request over its limit must not cause.
+    if (plan.awaitsIndex && !(await call.database.awaitIndexes(source.table)))
+      throw new ApiError('ThrottlingException', 'The index is behind its table');
+    return fetchPage(call, source, request);
+  });
   return new JsonBody(select === 'COUNT' ? undefined : page.items)
     .member('Count', page.count)
     .member('ScannedCount', page.scannedCount)
