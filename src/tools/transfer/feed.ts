@@ -21,6 +21,7 @@ import type { Table } from './table.ts';
 
 export const RUNS = '_runs';
 const [FORMAT, MANIFEST, DATA] = ['flotilla-feed-1', 'manifest.json', 'data'] as const;
+const FILE = /^\d{8}\.\w+$/;
 const ANEW = 'begin a new feed in an empty directory, and read that instead of this one';
 /** The cluster's reasons for lacking the changes since the last run. */
 const GAP = /lacks a part of that period|recovery is (not enabled|still being prepared)/;
@@ -107,18 +108,23 @@ async function lastRunIn(directory: string, notice: FeedOptions['notice']) {
   const runs = join(directory, RUNS);
   makeDirectories(directory);
   // A file appears only after its run, so the files are listed first.
-  const [other] = (await readdir(directory)).filter((name) => !/^[._]|^lost\+found$/.test(name));
+  const listed = (await readdir(directory)).filter((name) => !/^[._]|^lost\+found$/.test(name));
   const names = existsSync(runs) ? await readdir(runs) : [];
   const number = names.reduce((most, name) => Math.max(most, Number(name) || 0), 0);
+  // A copy may have newer files than runs. To repeat these runs would replace some files, and leave the rows of others for ever.
+  const stray = listed.find(
+    (name) => number === 0 || (FILE.test(name) && Number.parseInt(name, 10) > number),
+  );
+  if (stray)
+    throw new Error(`${directory} has ${stray}, which none of its runs has written: ${ANEW}`);
   if (number === 0) {
-    if (other) throw new Error(`${directory} has ${other}, and no runs of a feed: ${ANEW}`);
     makeDirectories(runs);
     return { number };
   }
   const last = await readSaved<Manifest>(join(runs, nameOf(number), MANIFEST), FORMAT);
   if (!last) throw new Error(`${join(runs, nameOf(number))} lacks its ${MANIFEST}: ${ANEW}`);
   await publish(directory, nameOf(number), last);
-  const files = (await readdir(directory)).filter((name) => /^\d+\.\w+$/.test(name));
+  const files = (await readdir(directory)).filter((name) => FILE.test(name));
   if (files.length < last.fileCount)
     notice(
       `${directory} has only ${files.length} of its ${last.fileCount} files, which alone do not give the table`,

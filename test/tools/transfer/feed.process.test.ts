@@ -191,10 +191,18 @@ test('[M9] a feed follows its filter through kills and overlapping runs, and ref
     });
   mkdirSync(shell.path('bare'));
   cpSync(`${feed}/00000001.parquet`, shell.path('bare/00000001.parquet'));
+  cpSync(feed, shell.path('torn'), {
+    recursive: true,
+    filter: (path) => !/_runs.0+[34]/.test(path),
+  });
+  await refuses(
+    command.replace('feed feed', 'feed torn'),
+    /00000003.parquet, which none of its runs/,
+  );
   await recover('fed', false);
   await Promise.all([
     refuses('flotilla export fed --feed feed', /has the settings .*begins_with/),
-    refuses('flotilla export fed --feed bare', /no runs of a feed/),
+    refuses('flotilla export fed --feed bare', /none of its runs/),
     refuses('flotilla import bare --table fed --overwrite', /only full exports/),
     refuses(command, /cannot continue from .*begin a new feed.*not enabled/),
   ]);
