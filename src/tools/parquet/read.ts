@@ -1,8 +1,16 @@
 import { unescape as percentDecoded } from 'node:querystring';
+import { isDeepStrictEqual } from 'node:util';
 import type { FileMetaData, SchemaTree } from 'hyparquet';
 import { quotedExcerpt } from '../../base/bytes/index.ts';
-import { FormatError, type Members, type ReadOptions, type Row, rowOf } from '../formats/index.ts';
-import { DELETED, METADATA_KEY, OTHER, type ParquetColumn } from './columns.ts';
+import {
+  FormatError,
+  type Members,
+  plainText,
+  type ReadOptions,
+  type Row,
+  rowOf,
+} from '../formats/index.ts';
+import { canonicalValue, DELETED, METADATA_KEY, OTHER, type ParquetColumn } from './columns.ts';
 import { type Read, recordsOf } from './records.ts';
 import { converterOf, UTF8 } from './values.ts';
 
@@ -13,9 +21,6 @@ interface File {
 }
 
 type Options = Pick<ReadOptions, 'keys' | 'types' | 'notice'>;
-
-/** What Hive and DuckDB write for a null in the name of a folder. */
-const NULL_PARTITIONS = ['__HIVE_DEFAULT_PARTITION__', 'NULL'];
 
 /** The header of a CSV file may begin with the same four letters, but Parquet has no text after them. */
 export async function isParquet({ name, size, read }: File): Promise<boolean> {
@@ -87,7 +92,7 @@ function rowMakerOf(path: string, root: SchemaTree, metadata: FileMetaData, opti
       convert: converterOf(node),
     };
   });
-  const partitions = partitionsOf(path, names, described ? own : undefined, options);
+  const partitions = partitionsOf(path, names, own, metadata.created_by ?? '', options);
   return (line: number, record: readonly unknown[]): Row => {
     const typed: Record<string, unknown> = Object.assign(Object.create(null), partitions);
     let other: unknown;
@@ -102,26 +107,40 @@ function rowMakerOf(path: string, root: SchemaTree, metadata: FileMetaData, opti
         return { line, problem: `${quotedExcerpt(attribute)}: ${(error as Error).message}` };
       }
     }
-    return rowOf(line, Object.assign(typed, other), options.keys);
+    for (const [name, exact] of Object.entries(other ?? {}))
+      if (!isEdited(typed[name], exact)) typed[name] = exact;
+    return rowOf(line, typed, options.keys);
   };
+}
+
+/** Whether another program has changed a cell, so that it is no longer the plain or rounded form of its value in {@link OTHER}. */
+function isEdited(cell: unknown, exact: unknown): boolean {
+  if (cell === undefined) return false;
+  const [one, other] = [cell, exact]
+    .map(canonicalValue)
+    .map((value) => value && JSON.parse(plainText(value)));
+  return one !== undefined && other !== undefined && !isDeepStrictEqual(one, other);
 }
 
 /**
  * A partitioned table has some of its columns only in the names of its folders, such as `year=2026`. They have no types there.
- * An export knows its `own` columns, and takes no others from a folder that happens to have such a name.
+ * An export that no other `writer` has copied has all its columns, even in a folder that happens to have such a name.
  */
 function partitionsOf(
   path: string,
   columns: readonly string[],
-  own: ReadonlyMap<string, ParquetColumn> | undefined,
+  own: ReadonlyMap<string, ParquetColumn>,
+  writer: string,
   { keys, types, notice }: Options,
 ): Members {
+  const isExport = own.size > 0 && writer.startsWith('hyparquet');
+  // For other writers, NULL is a text like any other.
+  const nulls = ['__HIVE_DEFAULT_PARTITION__', writer.startsWith('DuckDB') && 'NULL'];
   const found = [...path.matchAll(/([^/\\=]+)=([^/\\]*)(?=[/\\])/g)].flatMap((match) => {
     const [name = '', text = ''] = match.slice(1).map((part) => percentDecoded(part));
-    if (columns.includes(name) || own?.has(name) === false || NULL_PARTITIONS.includes(text))
-      return [];
+    if (columns.includes(name) || isExport || nulls.includes(text)) return [];
     const given =
-      types?.get(name) ?? own?.get(name)?.type ?? keys.find((key) => key.name === name)?.type;
+      types?.get(name) ?? own.get(name)?.type ?? keys.find((key) => key.name === name)?.type;
     if (!given)
       notice?.(
         `the names of the folders give ${quotedExcerpt(name)} as a string; --types ${name}=N would make it a number`,

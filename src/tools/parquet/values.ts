@@ -3,7 +3,7 @@ import type { SchemaElement, SchemaTree } from 'hyparquet';
 import { quotedExcerpt } from '../../base/bytes/index.ts';
 import { encodeBase64, shortestDecimal } from '../../state/item/index.ts';
 import { FormatError, type Members } from '../formats/index.ts';
-import { typedJson } from './columns.ts';
+import { canonicalValue, typedJson } from './columns.ts';
 
 /** It takes a value that is not null, as `recordsOf` gives it, and throws if the API has no such value. */
 export type Converter = (raw: unknown) => Members;
@@ -40,7 +40,9 @@ export function converterOf(node: SchemaTree, isElement = false): Converter {
     ];
     return fieldOf((raw) => {
       const entries = (raw as unknown[]).map((one) => {
-        const [name] = Object.values(key(at(one, 0)));
+        const typed = key(at(one, 0));
+        const canonical = canonicalValue(typed);
+        const name = canonical?.type === 'N' ? canonical.value : Object.values(typed)[0];
         if (typeof name === 'object') throw new Error('a key of the map is no text and no number');
         return [name, orNull(value, at(one, 1))];
       });
@@ -104,7 +106,11 @@ function scalarConverterOf(element: SchemaElement, kind = ''): Converter {
     const text = (raw: unknown) =>
       timeText(integer(raw), FRACTION_DIGITS[unit.unit] ?? 0) + (unit.isAdjustedToUTC ? 'Z' : '');
     return (raw) => ({
-      S: kind.startsWith('TIMESTAMP') ? text(raw) : text(raw).replace(/.*T/, ''),
+      S: kind.startsWith('TIMESTAMP')
+        ? text(raw)
+        : text(raw)
+            .replace(/^1970-01-02T00/, '24')
+            .replace(/.*T/, ''),
     });
   }
   if (kind === 'FLOAT16')

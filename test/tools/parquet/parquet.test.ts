@@ -228,12 +228,63 @@ test.each<[Omit<SchemaElement, 'name'>, unknown, unknown]>([
     -1n,
     { S: '1969-12-31T23:59:59.999999Z' },
   ],
+  [{ type: 'INT64', converted_type: 'TIME_MICROS' }, 86_400_000_000n, { S: '24:00:00.000000Z' }],
   [{ type: 'BYTE_ARRAY' }, Uint8Array.of(255), { B: '/w==' }],
   [{ type: 'DOUBLE' }, null, undefined],
 ])('a value of %j is read exactly', async (element, value, v) => {
   expect(await rowsOf(foreign(element, [value]), 'day=a%2Fb/f')).toEqual([
     { id: { S: '0' }, day: { S: 'a/b' }, v },
   ]);
+});
+
+test('a decimal key of a map is written as a number is', async () => {
+  const bytes = foreign(
+    { converted_type: 'MAP', num_children: 1 },
+    [[{ key: 150n, value: true }]],
+    { name: 'key_value', repetition_type: 'REPEATED', num_children: 2 },
+    {
+      name: 'key',
+      repetition_type: 'REQUIRED',
+      type: 'INT64',
+      converted_type: 'DECIMAL',
+      precision: 3,
+      scale: 2,
+    },
+    { name: 'value', repetition_type: 'OPTIONAL', type: 'BOOLEAN' },
+  );
+  expect(await rowsOf(bytes)).toEqual([{ id: { S: '0' }, v: { M: { '1.5': { BOOL: true } } } }]);
+});
+
+test('a cell that was edited takes precedence over _other', async () => {
+  const exact = { N: DIGITS_38 };
+  const columnData = [
+    { name: 'id', data: ['kept', 'changed', 'filled'] },
+    { name: 'v', type: 'DOUBLE' as const, data: [Number(DIGITS_38), 2, 3] },
+    {
+      name: '_other',
+      type: 'JSON' as const,
+      data: [{ v: exact }, { v: exact }, { v: { NULL: true } }],
+    },
+  ];
+  expect(await rowsOf(new Uint8Array(parquetWriteBuffer({ columnData })))).toMatchObject([
+    { v: exact },
+    { v: { N: '2' } },
+    { v: { N: '3' } },
+  ]);
+});
+
+test('folders add attributes to an export only if another program has copied it', async () => {
+  const { bytes } = await written([[{ id }]]);
+  const rowsBy = (writer: string) =>
+    rowsOf(
+      new Uint8Array(
+        Buffer.from(Buffer.from(bytes).toString('latin1').replace('hyparquet', writer), 'latin1'),
+      ),
+      'a=x/b=NULL/f',
+    );
+  expect(await rowsBy('hyparquet')).toEqual([{ id }]);
+  expect(await rowsBy('DuckDB v1')).toEqual([{ id, a: { S: 'x' } }]);
+  expect(await rowsBy('arrow 1.0')).toEqual([{ id, a: { S: 'x' }, b: { S: 'NULL' } }]);
 });
 
 test('one large group of rows is read page by page', async () => {
