@@ -119,6 +119,23 @@ describe('fail-over', () => {
     },
   );
 
+  test.each([
+    ['n1', 'n2', 'n3'],
+    ['n3', 'n2', 'n1'],
+  ])(
+    '[R8] after a restart of %s, a stopping %s gives its groups to %s, whose code is compiled',
+    async (restarted, stopping, oldest) => {
+      await underLoad(1, async (world) => {
+        await world.stop(restarted);
+        world.launch();
+        await world.run(5_000);
+        const led = [0, 1, 2, 3].filter((group) => world.leader(group)?.name === stopping);
+        await world.stop(stopping);
+        expect(new Set(led.map((group) => world.leader(group)?.name))).toEqual(new Set([oldest]));
+      });
+    },
+  );
+
   test('[R8] a stop ends although nobody can take over', async () => {
     const world = await formedWorld(5);
     world.kill('n2');

@@ -2,6 +2,7 @@ import type { EventLog } from '../../../base/monitor/index.ts';
 import { type Buggify, type Clock, wait } from '../../../base/ports/index.ts';
 import type { GroupId, NodeName } from '../../../state/controller/index.ts';
 import type { ReplicaStates } from '../../../storage/engine/index.ts';
+import type { Replica } from '../../group/index.ts';
 import type { Peers } from '../../wire/index.ts';
 import type { Health } from './health.ts';
 import type { Replicas } from './replicas.ts';
@@ -27,6 +28,8 @@ const FULL_DISK_WITHOUT_MAJORITY_MS = 60_000;
  */
 const BACKLOG_BYTES_MAX = 1024 * 1024;
 const CATCH_UP_HOLD_MS = 1_000;
+/** A follower that lacks no more committed entries than this gets them within one round trip. */
+const HEIR_LAG_MAX = 256;
 
 export interface LeadersOptions {
   readonly self: NodeName;
@@ -36,7 +39,14 @@ export interface LeadersOptions {
   readonly replicas: Replicas;
   readonly peers: Pick<
     Peers,
-    'canLead' | 'isUp' | 'isSick' | 'isRecovering' | 'sendHealth' | 'sendSickness' | 'sendStanding'
+    | 'canLead'
+    | 'connectedSince'
+    | 'isUp'
+    | 'isSick'
+    | 'isRecovering'
+    | 'sendHealth'
+    | 'sendSickness'
+    | 'sendStanding'
   >;
   /** All nodes of the cluster. */
   readonly nodes: () => readonly NodeName[];
@@ -150,10 +160,29 @@ export class Leaders {
     this.#options.peers.sendHealth(false);
     const until = clock.monotonic() + STEP_ASIDE_MS_MAX;
     const led = [...replicas.all()].filter((replica) => replica.isLeader && replica.hasPeers);
-    this.#stepDown();
+    for (const replica of led) this.#handToOldest(replica);
     while (led.some((replica) => replica.isLeader) && clock.monotonic() < until) {
       await wait(clock, POLL_MS);
     }
+  }
+
+  /**
+   * A new process is several times slower until its code is compiled. In a rolling restart, the node that has just returned would
+   * otherwise get the groups of the next one, on top of its own.
+   */
+  #handToOldest(replica: Replica): void {
+    const { replicas, peers } = this.#options;
+    const heirs = replicas.members(replica.group).flatMap((id) => {
+      const node = replicas.nodeOf(replica.group, id);
+      const isClose = replica.isCaughtUp(id, replica.raft.commit - HEIR_LAG_MAX);
+      return node && isClose && peers.canLead(node)
+        ? [{ id, since: peers.connectedSince(node) }]
+        : [];
+    });
+    const [oldest] = heirs.toSorted((a, b) => a.since - b.since);
+    if (oldest) replica.transferLeader(oldest.id);
+    // This has no effect if the transfer has begun.
+    replica.stepDown();
   }
 
   /** A node that is unfit already logs a fault of another kind, too, and one that has become a sickness. */
