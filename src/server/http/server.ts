@@ -38,6 +38,7 @@ import { busy } from './transport/body.ts';
 import { ByteBudget } from './transport/byte-budget.ts';
 import { ConnectionAcceptor, type ListenerTls } from './transport/connection-acceptor.ts';
 import { type Direct, DirectPath } from './transport/direct-path.ts';
+import { Drain } from './transport/drain.ts';
 import { FastPath } from './transport/fast-path.ts';
 import { DEFAULT_LIMITS, type HttpLimits } from './transport/limits.ts';
 import { StandardPath } from './transport/standard-path.ts';
@@ -71,8 +72,8 @@ export interface HttpServer {
   readonly direct: Direct;
   /** Accepts connections on a further `host:port`, within the same bounds. Rejects with the reason if it cannot listen there. */
   listenAlso(address: string): Promise<void>;
-  /** Keeps serving, but closes each connection after its next response, so that clients go elsewhere. */
-  leave(): void;
+  /** Keeps serving, but closes the connections one by one within this time, each after a response, so that clients go elsewhere. */
+  leave(withinMs: number): void;
   /**
    * Accepts no more connections. Idle ones have a moment for one more request, requests in flight
    * have a bounded time to finish, and the rest gets an error.
@@ -158,7 +159,7 @@ export class HttpListener {
   #fastPath: FastPath | undefined;
   #standardPath: StandardPath | undefined;
   #directPath: DirectPath | undefined;
-  #isLeaving = false;
+  #drain: Drain | undefined;
   #givesUp = false;
   #accepted = 0;
   /** The number of open connections on all addresses. */
@@ -222,7 +223,8 @@ export class HttpListener {
       fence,
       timeOfDay: this.#options.timeOfDay,
       givesUp: () => this.#givesUp,
-      isClosing: () => this.#isLeaving || (this.#options.turnsAway?.() ?? false),
+      isClosing: () =>
+        this.#drain?.closes(performance.now()) || (this.#options.turnsAway?.() ?? false),
       nextId: (reply?: HttpReply) => (reply && recorder ? recorder.unread(reply) : nextId()),
       failed: (event: string, error: unknown) => log(event, { error }),
     };
@@ -249,7 +251,7 @@ export class HttpListener {
       api,
       direct: this.#directPath.send,
       listenAlso: (other) => this.#listenAlso(other),
-      leave: () => this.#leave(),
+      leave: (withinMs) => this.#leave(withinMs),
       close: () => this.#close(),
     };
   }
@@ -289,8 +291,8 @@ export class HttpListener {
     this.#others.push(other);
   }
 
-  #leave(): void {
-    this.#isLeaving = true;
+  #leave(withinMs: number): void {
+    this.#drain = new Drain(this.#open, performance.now(), withinMs);
   }
 
   async #close(): Promise<void> {
@@ -313,7 +315,7 @@ export class HttpListener {
       this.#directPath?.whenIdle(),
     ]);
     // Not earlier, or clients would connect again just before the listener closes.
-    this.#leave();
+    this.#leave(0);
     const timers = [
       setTimeout(() => void readSockets().then(() => this.#dropIdle()), closeIdleMs),
       givingUp,

@@ -100,6 +100,9 @@ export interface Server {
 
 const NO_MASTER_KEY = 'its cluster requires access keys: restart it with --auth and --master-key';
 
+/** Connections are drained in this part of the stop delay. The rest is for those that send a request only now and then. */
+const DRAIN_PART = 0.6;
+
 /** Closes one thing that was opened. */
 type Close = () => Promise<void> | void;
 
@@ -223,7 +226,7 @@ export async function startServer(options: ServerOptions): Promise<Server> {
       const delayMs = health.isWatched || isHostWatched ? (options.stopDelayMs ?? 0) : 0;
       // Without a load balancer, clients would only connect to this node again, and a connection
       // that is being made when the listener closes is reset.
-      if (delayMs > 0) for (const listener of listeners) listener.leave();
+      if (delayMs > 0) for (const listener of listeners) listener.leave(DRAIN_PART * delayMs);
       await Promise.all([node.handOver(), wait(nodeClock, delayMs)]);
     });
     return {

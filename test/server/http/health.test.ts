@@ -91,7 +91,7 @@ describe.each([true, false])('a listener that closes (fast path: %s)', (fastPath
       expect(await client.until(isAnswered)).toMatch(/connection: keep-alive/i);
       client.text = '';
     }
-    server.leave();
+    server.leave(0);
     first.send(post('ListTables', '{}'));
     expect(await first.untilClosed()).toMatch(/connection: close.*{"TableNames":\[\]}$/is);
     // The request is in the socket, and the server has not read it yet.

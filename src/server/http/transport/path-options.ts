@@ -11,7 +11,7 @@ export interface PathOptions extends ListenerState {
   readonly budget: ByteBudget;
   readonly authenticator: Authenticator | undefined;
   readonly admission: Admission<HttpRequest>;
-  /** Whether a connection ends when its requests are answered. */
+  /** Whether a connection ends with the response that is sent now. Ask once, and only for its last pending response. */
   readonly isClosing: () => boolean;
   readonly timeOfDay?: (() => number) | undefined;
   readonly nextId: (unread?: HttpReply) => string;

@@ -129,7 +129,7 @@ export class StandardPath {
       response,
       reply,
       nextId(),
-      this.#options.isClosing() && isLast,
+      isLast && this.#options.isClosing(),
       this.#options.timeOfDay?.(),
     );
     // If the content breaks off, so does the connection, and the client tries again.
