@@ -157,6 +157,25 @@ describe('fail-over', () => {
     expect(workload.longestGapMs).toBeLessThan(5_000);
   });
 
+  test('[F20] under load, a restarted node warms up as a follower before it leads again', async () => {
+    const world = await formedWorld(1);
+    const table = await createTable(world, 't');
+    const workload = new Workload(world, table, {
+      seed: 1,
+      thinkMs: [5, 15],
+      keys: 300,
+      clientsPerNode: 6,
+    });
+    await world.run(3_000);
+    await world.stop('n1');
+    await world.start('n1');
+    await world.run(6_000);
+    expect(world.leader(1)?.name).not.toBe('n1');
+    await world.until(() => world.leader(1)?.name === 'n1', 10_000);
+    await workload.stop();
+    expect(await workload.faults()).toEqual([]);
+  });
+
   test('[F20] leaders spread over the nodes again after a restart', async () => {
     const world = await formedWorld(6);
     world.kill('n1');

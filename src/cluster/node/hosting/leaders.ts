@@ -30,6 +30,12 @@ const BACKLOG_BYTES_MAX = 1024 * 1024;
 const CATCH_UP_HOLD_MS = 1_000;
 /** A follower that lacks no more committed entries than this gets them within one round trip. */
 const HEIR_LAG_MAX = 256;
+/**
+ * A new process is several times slower until V8 has compiled its code. While the groups that this node leads commit more than this many
+ * entries a second, it therefore keeps them until the preferred node has been connected for this long. That node meanwhile compiles
+ * what followers run, which no client waits for.
+ */
+const WARM_UP = { entriesPerSecond: 200, ms: 8_000 };
 
 export interface LeadersOptions {
   readonly self: NodeName;
@@ -72,6 +78,8 @@ export class Leaders {
   /** The last value sent to the other nodes: whether they may hand groups over to this one. */
   #isOffered = true;
   #catchesUpAt = Number.NEGATIVE_INFINITY;
+  /** The commit indexes of the replicas that led at the last balancing, and its time. */
+  #balanced = { at: 0, commits: new Map<Replica, number>() };
 
   constructor(options: LeadersOptions) {
     this.#options = options;
@@ -116,9 +124,12 @@ export class Leaders {
   balance(): void {
     if (this.#health.isLost) this.#stepDownAfterLoss();
     if (this.#goes || this.#health.isLost) return;
-    const { self, replicas, peers, buggify } = this.#options;
-    for (const replica of replicas.all()) {
-      if (!replica.isLeader) continue;
+    const { self, clock, replicas, peers, buggify } = this.#options;
+    const led = [...replicas.all()].filter((replica) => replica.isLeader);
+    const now = clock.monotonic();
+    const isLoaded = this.#measureEntriesPerSecond(led, now) > WARM_UP.entriesPerSecond;
+    const isCold = (node: NodeName) => isLoaded && now - peers.connectedSince(node) < WARM_UP.ms;
+    for (const replica of led) {
       const preferred = replicas.preferredLeader(replica.group);
       const stays = this.#keeps(replica.group) && !buggify('node: lead elsewhere');
       const candidates = stays ? [preferred] : replicas.members(replica.group);
@@ -130,10 +141,21 @@ export class Leaders {
         });
       const isUrgent = !stays && this.#failingTicks >= STEP_DOWN_TICKS;
       const next =
-        find((node) => this.#canLead(node)) ??
+        find((node) => this.#canLead(node) && !(stays && isCold(node))) ??
         (isUrgent ? find((node) => peers.isRecovering(node)) : undefined);
       if (next !== undefined) replica.transferLeader(next);
     }
+  }
+
+  /** Returns the rate at which the leaders have committed entries since the last call. */
+  #measureEntriesPerSecond(led: readonly Replica[], at: number): number {
+    const before = this.#balanced;
+    const commits = new Map(led.map((replica) => [replica, replica.raft.commit]));
+    this.#balanced = { at, commits };
+    let entries = 0;
+    for (const [replica, commit] of commits)
+      entries += commit - (before.commits.get(replica) ?? commit);
+    return (1000 * entries) / Math.max(1, at - before.at);
   }
 
   /** Hands over all groups permanently. Resolves when others lead them, or after {@link STEP_ASIDE_MS_MAX}. */
@@ -166,10 +188,7 @@ export class Leaders {
     }
   }
 
-  /**
-   * A new process is several times slower until its code is compiled. In a rolling restart, the node that has just returned would
-   * otherwise get the groups of the next one, on top of its own.
-   */
+  /** In a rolling restart, the node that has just returned must not get the groups of the next one while it is warming up. */
   #handToOldest(replica: Replica): void {
     const { replicas, peers } = this.#options;
     const heirs = replicas.members(replica.group).flatMap((id) => {
