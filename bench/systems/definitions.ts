@@ -39,8 +39,3 @@ export function definitionOf(TableName: string, indexed: readonly string[] = [])
     ...(indexed.length > 0 && { GlobalSecondaryIndexes: indexed.map(keysOnlyIndexOn) }),
   };
 }
-
-export const TAGGED = {
-  ...definitionOf('tagged', ['tag']),
-  GlobalSecondaryIndexes: [indexOn('tag')],
-};
