@@ -4,14 +4,20 @@ import { type Progress, progressOf } from './progress.ts';
 import { members, voteResult } from './quorum.ts';
 import type { Quiesce, ReplicaId } from './types.ts';
 
-// Quiescence: a group that has nothing to do goes to sleep. Its replicas neither tick nor send, so that it costs nothing
-// (CockroachDB's quiescence, TiKV's hibernating regions). The leader decides this when all followers that are reachable have the
-// whole log and have answered recently.
+// A node has replicas of many groups, and most of them may be idle. In plain Raft each leader would still send heartbeats, so that the
+// cost of doing nothing would grow with the number of groups. The leader cannot just stop sending them, because its followers would
+// take the silence for a failure and begin an election. It therefore tells them to sleep, and from then on no replica of the group
+// ticks or sends (CockroachDB's quiescence, TiKV's hibernating regions). A proposal or a read wakes the group again.
 //
-// A follower in a sleeping group does not hear its leader. Instead, the hosts monitor their connections to each other, once for all
-// groups. When a host loses the connection to another one, it wakes all its replicas that lead a replica there or follow one there.
-// From then on, timeouts decide as usual (G19). Sleeping changes when a failure is noticed, but never what is allowed: votes, reads
-// and commits have the same requirements as always (R3, R6).
+// Nothing is sent again while a group sleeps, so nothing may be left to do. The leader must have committed and applied its whole log,
+// and every reachable follower must have that log and have answered recently. These replicas must also be a quorum. The message to
+// sleep may get lost or arrive late. A follower that misses it runs into its election timeout, which wakes the group. One whose log has
+// changed meanwhile answers the leader instead of sleeping.
+//
+// The price is that a sleeping follower cannot notice that its leader is gone. Instead, the hosts monitor their connections to each
+// other, once for all groups. When a host loses the connection to another one, it wakes all its replicas that lead a replica there or
+// follow one there. From then on, timeouts decide as usual (G19). Sleeping changes when a failure is noticed, but never what is
+// allowed: votes, reads and commits have the same requirements as always (R3, R6).
 
 /** Whether there has been nothing to do for long enough. */
 export function mayQuiesce(core: Core, role: LeaderRole): boolean {

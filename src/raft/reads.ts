@@ -7,13 +7,20 @@ import { confirmRound } from './read-confirmation.ts';
 import { noticeCommit } from './replication.ts';
 import type { ReadIndexRequest } from './types.ts';
 
-// ReadIndex (thesis §6.4, R6): a read is linearizable if its replica has first applied everything that was committed when the read
-// was requested, and the leader that supplied the commit index was still the leader then.
+// A linearizable read must see every write that was acknowledged before it began. The leader cannot simply answer from its own state,
+// because it may have been replaced without knowing it: behind a partition, the others may have elected a new leader and committed
+// further writes. Sending each read through the log would be safe, but would cost a write to the disks. A lease would make safety
+// depend on clocks.
 //
-// Often, a leader needs no round of heartbeats to prove this for the read of a follower. A follower that asks in the leader's term
-// had not voted in a later term when it asked, and the leader has not done so either. If the two are a quorum, no later leader was
-// elected before the read began, and none can have acknowledged a write that the read must return. In a group of three replicas,
-// this is the case for every read of a follower, which then costs one message in each direction.
+// ReadIndex (thesis §6.4, R6) needs neither. The leader takes its commit index as the read index, and proves that no later leader had
+// been elected when the read began. Any replica that has applied the log up to this index may then serve the read. The general proof is
+// a round of heartbeats that a quorum answers (read-rounds.ts). A new leader first waits until it has committed an entry of its own
+// term, since its commit index may be behind that of its predecessor until then (G6).
+//
+// The read of a follower often needs no such round. A follower that asks in the leader's term had not voted in a later term when it
+// asked, and the leader has not done so either. If the two are a quorum, every election needs one of them, so no later leader was
+// elected before the read began. In a group of three voters, such a read therefore costs one message in each direction. The request of
+// a follower in quarantine proves nothing, since it may have forgotten a vote.
 
 /** Starts a read of this replica's host, or passes it to the leader. Returns false if no leader is known. */
 export function readIndex(core: Core, context: number): boolean {

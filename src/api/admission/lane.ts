@@ -15,6 +15,27 @@ import {
   type Responder,
 } from './types.ts';
 
+// A long queue can mean two things. If a thousand clients each send a request and wait for its response, the queue is their
+// backpressure: it drains by itself, and refusing them would only turn a burst into errors. If requests keep coming faster than they
+// are served, a long queue is fatal: each request begins when its client has already given up, and all work is in vain. The length of
+// the queue does not tell these cases apart. A lane therefore lets requests wait, until there is evidence that waiting does not help
+// (H6).
+//
+// The resulting states have no field of their own. They follow from the time `#overloadedUntil`, and from `#isClosing`:
+//
+// - Normal: `#overloadedUntil` has passed. Requests are queued as long as the memory lasts. Each may wait for `BURST_WAIT_MS`, or for
+//   `ADMISSION_WAIT_MS` if it may be a retry, which has to reach its group while the first response is remembered.
+// - Overloaded: `#overloadedUntil` lies ahead. The queue takes only what the lane serves in `PLANNED_MS`, or the minimum of its class,
+//   and no request waits longer than `OVERLOAD_WAIT_MS`. The rest is refused on arrival, before any work is spent on it.
+// - Saturated: the lane is overloaded, requests are waiting, and the last evidence is less than a tick old. This changes nothing here,
+//   but tells throttle-delay.ts that the lane is still refusing.
+// - Closing: no request waits longer than `CLOSING_MS`, whichever of the other states the lane is in.
+//
+// There are three kinds of evidence: the memory is used up, a request has waited too long, or `GIVEN_UP_MAX` clients have given up.
+// Each sets `#overloadedUntil` to `OVERLOAD_COOLDOWN_MS` from now. A request that finds the queue too long during an overload prolongs
+// it only if the queue is really slow, which means that its next request has waited for half of `PLANNED_MS`. Nothing ends an overload
+// but the passing of that time.
+
 /** In an overload, the queue still takes what the node serves in this time. Otherwise clients that it can serve would keep it overloaded. */
 const PLANNED_MS = 800;
 /** In an overload, no request waits longer, so that the rest of its client's timeout is enough for serving it. */
@@ -50,10 +71,7 @@ interface Waiting<Request> {
   readonly queue: number;
 }
 
-/**
- * The waiting requests of one class, whose tables take turns (Q1). Waiting is the backpressure on clients that wait for their responses,
- * however many they are. It counts as an overload only when clients give up, or when a bound for time or memory is reached (H6).
- */
+/** The waiting requests of one class, whose tables take turns (Q1). */
 export class Lane<Request extends Arrival> {
   readonly #class: RequestClass;
   readonly #handler: Handler<Request>;

@@ -13,6 +13,19 @@ import {
 } from '../router/index.ts';
 import { randomHex } from './folder.ts';
 
+// A backup must show one instant over all shards of its tables (P2), but their groups share neither a log nor an exact clock. If each
+// group chose its own moment, the backup could lack a write to an early group, and yet have a write that the client made afterwards to
+// a late one. Stopping all writes until the data is copied would take far too long.
+//
+// A cut finds a common instant in two steps. First every group opens the cut, and notes from then on whether its shards change. When
+// all have answered, every group is asked to take the cut, and refuses if something has changed. If none refuses, each shard stood
+// still from its `open` to its `take`. All these intervals overlap between the last `open` and the first `take`, and that is the
+// instant of the backup. The time that is reported for it is only a label.
+//
+// Leaders hold writes back between the two steps, so that a busy table can be cut at all (node/data/cut-gate.ts). Safety does not
+// depend on that: a write that slips through makes the attempt fail, and another one follows. After the `take`, writes go on. The first
+// change of each item then saves its old image, so that the jobs can copy the state of the cut at their own pace.
+
 /** The backoff after a failed attempt. It doubles, so that writes are not blocked repeatedly. */
 const PAUSE_MS = 50;
 
@@ -30,9 +43,8 @@ export type CutOutcome =
   | { readonly kind: 'no-table' | 'unavailable' };
 
 /**
- * Takes the cut of a backup: one instant between the call and its end, over all shards of the tables (P2). From then on the jobs
- * continue the backup, whatever happens to this node. The controller is told of at most one cut for each id, since a second one would
- * replace a backup that is complete.
+ * Takes the cut of a backup, at an instant between the call and its end. From then on the jobs continue the backup, whatever happens to
+ * this node. The controller is told of at most one cut for each id, since a second one would replace a backup that is complete.
  */
 export async function takeCut(
   client: ClusterClient,

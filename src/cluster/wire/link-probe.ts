@@ -1,9 +1,20 @@
-// A link is judged by two signals. Silence shows that it has failed: a link in use that delivers no byte for half a second is suspect. Round
-// trips show that it is slow: the longest one of each 200 ms is kept, and the link is as slow as the fourth slowest of the last sixteen, so
-// that one stall does not count and steady trouble does. The other constants only grant more time to a peer that is distant, busy or behind
-// large messages. A wrong verdict costs an election, and never a write.
 import type { ByteReader, ByteWriter } from '../../base/bytes/index.ts';
 import { ELECTION_TICKS, TICK_MS } from '../../base/timing/index.ts';
+
+// A failed link to a leader should be noticed sooner than by Raft's election timeout, and a slow or lossy link may never run into that
+// timeout. A short fixed timeout would not do. Distance, a stalled event loop and a large message all delay a response as well, so that
+// a busy cluster would keep replacing healthy leaders. A link is therefore judged by two separate signals.
+//
+// Silence shows that it has failed. A link in use that delivers no byte for half a second is suspect (R11). Silence is counted in
+// ticks, so that a node does not blame its peer for a stall of its own. A peer gets more time if distance, its own reported stalls or a
+// network that is slow as a whole explain its round trips. Loss on this link alone earns it none. Each probe also says whether its
+// sender is suspicious, which reveals a cut in one direction to the side that still receives.
+//
+// Round trips show that a link is slow. An average would be dominated by one long stall, and a median would hide loss that hits only
+// some packets. So the longest round trip of each 200 ms is kept, and the link is as slow as the fourth slowest of the last sixteen.
+// One stall then does not count, and steady trouble does. node/hosting/link-health.ts compares the result with other links.
+//
+// These verdicts only decide who leads and who is asked. A wrong one costs an election, and never a write.
 
 /** A probe is piggybacked on an outgoing frame if the last probe is at least this old. */
 const INTERVAL_MS = 50;

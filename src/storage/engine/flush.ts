@@ -27,6 +27,22 @@ import {
   type StateRecord,
 } from './space.ts';
 
+// A flush must take effect completely or not at all (E1). After a crash, the log's commands are evaluated again, and an increment or a
+// condition would go wrong on a state that already has a part of their results. A single commit would be atomic, but it would write
+// tens of megabytes at once, and delay all writes to the log on the same disk. Many small commits are gentle, but a crash may come
+// between them.
+//
+// A large flush gets both properties by writing its data twice, as a journaling file system does:
+//
+// 1. It stores all writes in the engine as pieces, which have no effect yet.
+// 2. It stores a commit marker. This one small commit decides that the flush takes effect.
+// 3. It applies the writes, some slices at a time. Meanwhile, readers find the data in the memtable.
+// 4. The last commit has the new applied index, and deletes the pieces and the marker.
+//
+// After a crash before step 2, the state is untouched and the log replays the entries. If a start finds a marker, it reads the pieces
+// into a memtable again, and the next flush repeats step 3 from its beginning. That is harmless, because the pieces have final values
+// and not commands. The extra write is the cheaper of the two: pieces fill whole pages, whereas step 3 may copy a page for each item.
+
 /**
  * An urgent flush writes as much as this many usual commits at once. Each commit takes some turns of the event loop, in which a busy node
  * applies megabytes.
@@ -42,20 +58,8 @@ const FETCHED_RANGES_MAX = 256;
 type Host = { readonly engine: Engine; readonly budget: { readonly speed: DiskSpeed } };
 
 /**
- * Flushes a large memtable in many small commits at a limited pace, so that processors and disk are free for other work. Like a
- * single commit, it takes effect completely or not at all (E1). A single commit would write tens of megabytes at once and delay all
- * writes to the log.
- *
- * The flush has four steps:
- *
- * 1. It stores all writes in the engine as pieces, which have no effect yet.
- * 2. It stores a commit marker.
- * 3. It applies them, some slices at a time. Meanwhile, readers find the data in the memtable.
- * 4. The last commit has the new applied index, and deletes the pieces and the marker.
- *
- * On a slow disk, the commits are smaller still, and grow as the flush falls behind (slow-disk.ts).
- *
- * If a start finds a commit marker, it reads the pieces into a memtable again, and the next flush continues with step 3.
+ * Flushes a large memtable atomically in many small commits at a limited pace, so that processors and disk are free for other work. On
+ * a slow disk, the commits are smaller still, and grow as the flush falls behind (slow-disk.ts).
  */
 export class PartedFlush {
   readonly #engine: Engine;

@@ -7,6 +7,22 @@ import { Memtable } from './memtable.ts';
 import type { MemtableBudget } from './memtable-budget.ts';
 import { inSpace, SPACE_BYTES } from './space.ts';
 
+// A snapshot for a follower must show one moment of a replica, although it may take minutes to send and the replica keeps flushing. One
+// snapshot of the engine, which is a read transaction of LMDB, would give exactly that. But while it is open, no page that any replica
+// frees is used again, and the file grows with every write of the node.
+//
+// The sender goes through the keys only once, in their order, so that it needs the old state only ahead of its position. It therefore
+// renews the engine's snapshot again and again. If this replica has flushed in between, the flushed memtable tells which keys have
+// changed. Before the next renewal, the old values of those that are still unread are saved in memory. These are the before-images, and
+// they take precedence over the engine.
+//
+// For example, the reader is at the key `m` when a flush changes `c` and `t`, and creates `x`. It has passed `c`, for which nothing is
+// saved. The old value of `t` is saved, and so is the fact that `x` did not exist. If a later flush changes `t` again, the first image
+// stays.
+//
+// If the before-images take too much memory, or the next flush begins before they are saved, the reader keeps its present snapshot of
+// the engine to the end. That costs space on the disk, but the result is the same.
+
 /** A key counts as this many bytes, since small records take longer for their size. */
 const KEY_BYTES = 256;
 
@@ -33,12 +49,10 @@ interface FlushedMemtable {
 }
 
 /**
- * The space of one replica as it was at one moment. While a snapshot of the engine is open, no page that any replica frees is used again,
- * and the file grows. For a reader that goes through all keys once, the engine's snapshot is therefore renewed again and again.
- * Before a renewal, it saves the old values of unread keys that a flush of this replica has changed. These are the before-images.
+ * The space of one replica as it was at one moment, for a reader that goes through all keys once.
  *
- * Invariant: ahead of the reader, the engine's snapshot differs from that moment only in keys that have a before-image, or that were
- * in a memtable then. If the before-images take too much memory or cannot keep up with the flushes, it is not renewed any more.
+ * Invariant: ahead of the reader, the engine's snapshot differs from that moment only in keys that have a before-image, or that were in
+ * a memtable then.
  */
 export class SpaceSnapshot {
   /** A tombstone stands for a key that did not exist. */

@@ -6,6 +6,21 @@ import { Replay } from './replay.ts';
 import { type DamagedBatch, SegmentReader } from './segment-reader.ts';
 import type { LogDamage, RecoveredReplica } from './types.ts';
 
+// A start that meets a bad batch has to tell two cases apart. A crash may have torn the last write, which is harmless, since nothing in
+// it was acknowledged. Or the disk may have damaged a batch that was durable. The obvious solution, to end the log at the first bad
+// checksum, treats both alike. In the second case the replicas would silently forget votes and entries, and could help to elect two
+// leaders in one term, or a leader that lacks a committed entry.
+//
+// The log has only one write in flight at a time, and numbers its batches. A valid batch therefore proves that all batches before it
+// were once complete. So recovery searches on after a bad batch. If batch 41 is bad and nothing valid follows, it counts as an
+// unfinished write. If batch 42 is found, 41 was damaged (L2). Old batches in a reused file cannot mislead the search, because the
+// checksums of each segment have a seed of their own (format.ts). Damage to the very last batch looks like an unfinished write, and is
+// treated as one.
+//
+// Missing and shortened files count as damage, too. Recovery repairs nothing, but reads on to find out whose records are lost. If only
+// one batch is bad and its headers are readable, they name the replicas concerned. If it is not known what is missing, every replica of
+// the node is concerned. The caller puts these replicas into quarantine, where they count for no majority.
+
 /** The generation of the first segment of a log. Generations increase by one from there. */
 export const FIRST_GENERATION = 1;
 /** The minimum length of the first segment, in bytes, unless segments are shorter. */
@@ -29,11 +44,7 @@ export interface RecoveredLog {
   readonly unused: readonly SegmentName[];
 }
 
-/**
- * Reads all batches in the order of their sequence numbers. A bad batch is usually an unfinished write at the end of the log. It is
- * damage if a valid batch comes after it, or if files are missing or too short. Acknowledged records are then lost (L2). Reading
- * continues after the damage to find out as much as possible.
- */
+/** Reads all batches of the directory in the order of their sequence numbers, and reports damage in the result. It changes no file. */
 export async function recover(disk: Disk, directory: string): Promise<RecoveredLog> {
   const names: SegmentName[] = [];
   for (const file of await disk.list(directory)) {

@@ -27,6 +27,21 @@ import { retryDecision } from './retry-decision.ts';
 import { type EntrySorter, type SliceResult, sortRoutine } from './sort-routine.ts';
 import { SpillFile } from './spill-file.ts';
 
+// A new global index needs the entries of all items that the table already has. Sent in the order of the table, nearly every entry
+// would change another page of the index. A round therefore reads ranges of the table, sorts their entries, and sends them in the order
+// of the index. Clients keep writing meanwhile, and their changes reach the index on the usual way, through the outbox.
+//
+// Sorting makes the entries old, and their versions do not make up for that. Suppose that the round reads an item, and a client then
+// deletes it. The index remembers the removal for less than a minute (state/store/indexes/index-tombstones.ts). If the round sent its
+// entry ten minutes later, the index would accept it, and would show the deleted item for ever. Reading every item again before its
+// entry is sent would be right, but these reads would be scattered all over the table.
+//
+// So the round notes the keys of changed items in a Bloom filter, beginning before it reads. A sorted entry is sent as it is only if
+// its item is known to be unchanged. Any other item is read again, so that a false positive costs only a read. The order of the steps
+// matters. The round first begins a sending, which starts the time within which the index accepts its messages. It then confirms that
+// the replica is current, since a deposed leader would miss changes. Only then does it ask the filter. Either way, the index gets what
+// a read would give at that moment (I10).
+
 const MIB = 1024 * 1024;
 /** The items that one step reads. */
 export const STEP = { items: ENTRIES_MAX, bytes: MIB / 4 };
@@ -89,9 +104,7 @@ export interface RoundOptions {
 }
 
 /**
- * Reads ranges of a table, sorts their entries, and sends them in the order of the index. That takes far longer than the index remembers
- * removed entries. An entry is therefore sent only if its item is known to be unchanged, after the sending has begun and the replica was
- * found current. Any other item is read again at that point. Either way, the index gets what a read would give now (I10).
+ * Fills an index from some ranges of its table. The state of a round is not replicated, so a later one repeats unfinished work.
  */
 export class BackfillRound extends JobBase {
   /** A run could not be read back from the disk. */

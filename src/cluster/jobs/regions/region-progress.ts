@@ -19,6 +19,20 @@ import {
 import { JobBase } from '../job-base.ts';
 import { RegionDeparture } from './region-departure.ts';
 
+// In a global table the version with the higher timestamp wins. A deletion must therefore leave a tombstone, or an older write that is
+// still on its way from another region would bring the item back. Deleting tombstones after a fixed time would be wrong, since a region
+// can be cut off for longer. The regions have to know that no older write can come any more (U5). Rounds establish this in four steps:
+//
+// 1. A region closes a timestamp: its shards date all further changes after it, whatever their clocks show (U3).
+// 2. When a peer has confirmed all changes up to a closed timestamp, the region reports this timestamp to it as `delivered`.
+// 3. The lowest of a region's own closed timestamp and all `delivered` that it was told is its `complete`. It has all changes of all
+//    regions up to there, and reports that, too.
+// 4. The lowest `complete` of all members is the GC threshold. Every region has every change up to it, so tombstones up to it can go.
+//
+// For example, region A has closed 100, and B and C have reported 90 and 70 as delivered. A is then complete up to 70. If B and C
+// report that they are complete up to 80 and 60, A collects its tombstones up to 60. While C is unreachable, the threshold stays there
+// and tombstones accumulate. The replication of items does not wait for any of this.
+
 /** After a change of a table, its next round comes at once. The interval then doubles, starting from this value. */
 const FIRST_PAUSE_MS = 50;
 const POLL_MS = 1_000;
@@ -41,9 +55,8 @@ interface Delivery {
 }
 
 /**
- * On the controller's leader: the rounds of the global tables. Each surveys the groups, raises the closed timestamp, `complete` and the GC
- * threshold in the map, and sends every peer a report (U3, U5). Replication of items does not wait for rounds, which only propagate members
- * and settings and allow tombstones to be collected.
+ * On the controller's leader: the rounds of the global tables. Each surveys the groups, raises the closed timestamp, `complete` and the
+ * GC threshold in the map, and sends every peer a report. The reports also propagate members and settings.
  */
 export class RegionProgress extends JobBase {
   readonly #departure = new RegionDeparture(this.node, this.context);

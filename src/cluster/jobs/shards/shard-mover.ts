@@ -20,6 +20,26 @@ import { JobBase } from '../job-base.ts';
 import type { LedGroup } from '../local-node.ts';
 import { ShardSteps } from './shard-steps.ts';
 
+// A shard moves between two Raft groups, which have no log in common. Stopping the shard, copying it and starting it elsewhere would be
+// safe, but clients would wait for the whole copy. Copying it while it is served misses the writes to items that were already copied.
+// And if the map alone said when the new group takes over, a router with an old map could still write to the old one.
+//
+// The shard is therefore copied while it is served (C3), and the groups themselves hand it over:
+//
+// 1. The old group begins to list the keys of changed items.
+// 2. The new group copies all items, and then the changed ones.
+// 3. When it has caught up, the old group fences the shard, which means that it stops serving it. Clients wait only from here on.
+// 4. The new group fetches the rest, which includes remembered responses and the locks of transactions. With the last part, it serves
+//    the shard under the next epoch.
+// 5. It takes over what global indexes have yet to apply, and tells the controller.
+//
+// The old group gives out the last part only after the fence, so the two never serve the shard at the same time (C2). That part also
+// has the counts of the original, against which the copy is checked. The list of changes is bounded. If the new group was down for so
+// long that the list is incomplete, it deletes its copy and starts again.
+//
+// The leader of the new group drives the move, and may be replaced at any point. Every step is an entry in the log of one of the two
+// groups, and repeating it does no harm. So the next leader finds out from the state of the shard what comes next.
+
 /** Parts are not compressed, since their cost is in applying the entries and not in the network. */
 const PART_BYTES = 128 * 1024;
 const SMALL_PART_BYTES = 1024;
@@ -34,20 +54,7 @@ const TIMEOUT_MS = 10_000;
 /** The delay of a late part in the simulator, in milliseconds. */
 const LATE_MS = 1_000;
 
-/**
- * Fetches the shards that move to the groups that this node leads (C2, C3), each independently of
- * the others:
- *
- * 1. The old group begins to list the keys of changed items.
- * 2. The new group copies all items, then the changed ones.
- * 3. When almost nothing is left, the old group fences the shard, which means that it stops serving
- *    it.
- * 4. With the last part, the new group serves the shard.
- * 5. It takes over what global indexes have yet to apply, and tells the controller.
- *
- * If the new group was down for so long that the list is incomplete, it deletes its copy and starts again. Every step is an entry in
- * the log of one of the two groups, and repeating it does no harm. So the next leader resumes from the state of the groups.
- */
+/** Fetches the shards that move to the groups that this node leads, each independently of the others. */
 export class ShardMover extends JobBase {
   readonly #steps = new ShardSteps(this.context);
   /** The epochs of shards that have everything, and which the controller does not yet know to have moved. */

@@ -8,6 +8,19 @@ import {
 } from '../../wire/index.ts';
 import { readIfWhole, writeRecord } from './small-file.ts';
 
+// Raft assumes that a disk never forgets what it has made durable. A node that was restored from an older copy of its directory, or
+// that runs on a copy beside the original, breaks this assumption (F28). Suppose that A and B have committed an entry that C lacks, and
+// B is then restored from yesterday's copy. B and C can now elect a leader without the entry, and an acknowledged write is lost. B
+// cannot detect this by itself, since an old directory is perfectly consistent and looks like that of a node which was down for a day.
+//
+// The other nodes can. Each node tells its peers how many writes of its log are durable, a number that no crash can lower. The peers
+// remember it, pass it on to each other in their hellos, and save it in a file from time to time. A node that connects with a lower
+// number than was witnessed is refused, and told why. This needs a witness: in the example, A or C must have heard from B since the
+// copy was made, and still know it.
+//
+// The refused node puts its replicas into quarantine, where they count for no majority, and begins a new lineage (lineage.ts).
+// Positions are compared by their lineage first, so that it is then accepted again despite its shorter log.
+
 const FILE = 'witness';
 /** The interval at which the record is written, if it has changed, in milliseconds. */
 const WRITE_MS = 10_000;
@@ -17,11 +30,7 @@ const REPORTED_MAX = SMALL_CLUSTER_NODES;
 
 type PeerProgress = { -readonly [Key in keyof ObservedProgress]: ObservedProgress[Key] };
 
-/**
- * Remembers how many writes the log of each other node had made durable (F28). A node that was restored from an older copy of its
- * directory, or that runs on a copy beside the original, does not know what it has promised to others. It cannot detect that by
- * itself. The other nodes can, because its log is shorter than the one that they remember.
- */
+/** Remembers how many writes the log of each other node had made durable, and refuses a node that comes back with fewer. */
 export class RollbackDetector {
   readonly #disk: Disk;
   readonly #clock: Clock;

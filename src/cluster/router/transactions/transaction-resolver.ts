@@ -25,6 +25,21 @@ import type { Written } from '../types.ts';
 import { writtenIn } from './answers.ts';
 import { DONE, type Placed, scatterGather } from './scatter-gather.ts';
 
+// In classic two-phase commit, only the coordinator knows the outcome, and its death leaves the items locked. They cannot simply be
+// freed after a timeout, since the coordinator may already have told its client that the transaction has committed. Here the votes
+// themselves are the outcome: an attempt is committed exactly when all its items are prepared (T2). Each lock names all items of its
+// attempt, so any node that meets one can collect the votes (T3).
+//
+// Merely reading them would not do, because an item without a vote may get its `prepare` a moment later. A recovery therefore sends the
+// step `refuse` through the log of each item's group. An item that has a vote keeps it, and any other one is refused for good. For
+// example, a router dies when item A is prepared and the `prepare` for B is on its way. If that reaches B's log before the `refuse`,
+// the recovery finds both items prepared and commits. Otherwise B is refused, the late `prepare` changes nothing, and the recovery
+// aborts.
+//
+// Votes never turn from yes to no while the outcome is open, so the router and any number of recoveries come to the same decision. It
+// is thus safe to recover an attempt whose router is alive, and timeouts only decide who waits how long. A commit ends with the step
+// `close`, once all items have confirmed it. Only then may the groups forget it (state/store/ledger/ledger.ts).
+
 /**
  * How long a step waits for others with which it can share an entry of the log, in milliseconds. Locks are held meanwhile, except before
  * `close`.
@@ -46,7 +61,7 @@ export interface Owner {
   floor(): LowWatermark;
 }
 
-/** Resolves attempts, for their router or in its place (T2, T3). The steps of many attempts go to a group together. */
+/** Resolves attempts, for their router or in its place. The steps of many attempts go to a group together. */
 export class TransactionResolver {
   readonly #client: ClusterClient;
   readonly #owner: Owner | undefined;

@@ -20,13 +20,22 @@ import { readBound } from './new-shard.ts';
 import { isCurrentPlan } from './planned.ts';
 import { isDividing, type SplitShardCommand, split, splittable } from './split-shard.ts';
 
-/**
- * Splits a shard at a bound in two entries, neither of which reads an item.
- *
- * With the first, `Shard.lower` begins as a copy of the shard's counts, and follows every change below the bound. It then exceeds the true
- * counts of the lower part by a constant: what the upper part had at that entry. The leader finds this `excess` by counting the lower part
- * at its own pace (queries/split-excess.ts), and proposes it with the second entry.
- */
+// A split copies no item, since both new shards stay in the group. But each of them needs exact counts of its contents, and only those
+// of the whole shard are known. Counting the lower part within entries of the log makes every replica read it, and holds up the group's
+// writes meanwhile. The leader alone can count in the background, but its result is outdated by the time that an entry with it is
+// applied.
+//
+// The leader therefore proposes a number that writes do not change. With the first entry, `Shard.lower` begins as a copy of the shard's
+// counts, and from then on follows every change below the bound. It thus exceeds the true counts of the lower part by a constant: what
+// the upper part had at that entry. The leader counts the lower part at its own pace (queries/split-excess.ts), and proposes the
+// difference as the `excess` of the second entry. Each replica subtracts it, and has the exact counts at that entry, however late it
+// comes.
+//
+// For example, a shard has 100 items at the first entry, 60 of them below the bound. After 5 more were put there, `lower` is 105 and
+// the leader counts 65, so the excess is 40. If another 2 arrive before the second entry, the lower shard begins with 107 - 40 = 67
+// items.
+
+/** Splits a shard at a bound in two entries, neither of which reads an item. Only the second one has an `excess`. */
 export interface DivideShardCommand extends Omit<SplitShardCommand, 'kind' | 'keys'> {
   readonly kind: 'divide-shard';
   readonly excess: Counts | undefined;

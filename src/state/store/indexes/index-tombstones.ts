@@ -9,6 +9,18 @@ import type { Reader, Write } from '../../../storage/engine/index.ts';
 import { removedBefore, removedKey } from '../keys.ts';
 import { firstPairIn } from '../pairs.ts';
 
+// Messages with entries for a global index may come late, twice or out of order. Each entry therefore has the version of its item, and
+// the index keeps the newest (I2). That alone fails for removals, which leave nothing to compare with: if version 8 removes an entry
+// and version 7 arrives afterwards, the entry would be back for good. So a removal leaves a tombstone with its version.
+//
+// Tombstones cannot stay for ever, and no network bounds the delay of a message. The group enforces such a bound itself. Each message
+// names a session time that the group had reached before the sender read the items, and is refused if it is applied more than
+// `ENTRY_LIFE_MS` after that time. A message that could revive an entry was read before the removal, so its time is no later than that
+// of the tombstone. The message has therefore expired when the tombstone is deleted. A sender that is refused reads the items again.
+//
+// The key of a tombstone begins with its period, which is the session time divided by `ENTRY_LIFE_MS`. A lookup needs only the present
+// period and the one before. All older tombstones lie together at the beginning, where they are deleted without a search.
+
 /**
  * A message with entries for a global index is refused when it is applied this long after its sender asked for the group's session time, in
  * milliseconds.
@@ -20,13 +32,7 @@ export const ENTRY_LIFE_MS = 20_000;
  */
 export const ENTRIES_MAX = 512;
 
-/**
- * Entries that were removed from global indexes, with the versions of the changes that removed them (I2). A message that was in flight may
- * bring an older version of the entry, which must not revive it. After {@link ENTRY_LIFE_MS} no such message is accepted any more, and the
- * version is deleted.
- *
- * The records are in periods of that length, so that the old ones are at the beginning.
- */
+/** The entries that were recently removed from global indexes, with the versions of the changes that removed them. */
 export class IndexTombstones {
   /** {@link ENTRY_LIFE_MS}, or less in a simulation. */
   readonly #lifeMs: number;

@@ -1,6 +1,21 @@
 import type { ByteReader, ByteWriter } from '../../../base/bytes/index.ts';
 import { CLOCK_ERROR_MS, CLOCK_SKEW_MS, fromMs } from '../../../base/ports/index.ts';
 
+// A restore to a point in time takes exactly the changes with timestamps up to it, from all groups (P5). The leader's time of day alone
+// would be a bad timestamp. If the next leader's clock is a little behind, a later write to an item would sort before an earlier one,
+// and a restore would bring back the wrong value. A counter would keep the order, but would name no time.
+//
+// A hybrid clock does both. A write to an archived table gets the time in its entry, or the last timestamp plus one if that is more. If
+// the last timestamp is 5000 and an entry has the time 4000, its change gets 5001, and the clock counts on until the time has caught
+// up. The order also crosses groups, since the clock is raised to timestamps from elsewhere: the newest one that a router has seen, the
+// one on which the votes of a transaction have agreed, and the one that arrives with a moving shard.
+//
+// The weakness of such a clock is that it only goes forward. One entry that is dated next year would keep the timestamps there for a
+// year, and would spread to other groups. So the clock notes as `misdated` when it issues a timestamp that is far ahead of the time, or
+// while the time is uncertain. Such timestamps still order changes, but are not offered as times to restore to (P17). A clock that is
+// ahead by more than `CLOCK_ERROR_MS` can be rewound. That breaks the order, so the archiver asks for it only after it has begun a new
+// archive.
+
 /**
  * The time of day carried by the entries of a group, and the hybrid clock that orders the changes of archived tables (P5). Times are
  * in milliseconds since the Unix epoch, and timestamps in microseconds.

@@ -22,6 +22,20 @@ import {
   writeRecord,
 } from './record.ts';
 
+// A transaction has no coordinator's log. Each item of an attempt gets a vote in its own group, and the attempt is committed exactly
+// when all items are prepared (T2). The ledger holds these votes, so it is the only evidence of the outcome, and must give the same
+// answer to everyone who asks. Keeping all records for ever would fill the memory. Dropping each one with its lock would be wrong in
+// two ways:
+//
+// - Item A has committed, while item B is still prepared and the router is dead. A recovery that found nothing at A would refuse it and
+//   abort B, so that half of the transaction had taken effect.
+// - An item was refused, and the attempt was aborted. If the refusal were gone, a late `prepare` could give the opposite vote.
+//
+// Against the first, a record stays open from its `prepare` until it is aborted, or until all items have confirmed the commit. An open
+// record is never forgotten. Against the second, each router has a floor: the number below which it needs no more votes for its
+// attempts. The group prepares nothing below the floor, so that this one number replaces all closed records there (T3). An item without
+// a record was therefore never prepared, unless its attempt is below the floor. No clock is needed to know that.
+
 /**
  * The floor of a router is kept for this long after it rose last, in milliseconds of session time. A router abandons an attempt
  * after seconds, so that only one that was frozen for a week without any of its clocks showing it could outlive its floor.
@@ -48,11 +62,8 @@ export type LedgerView = Pick<
 >;
 
 /**
- * The locks, outcomes and refusals of a group's transactions (T8). Most records live for milliseconds, so that they are in memory, and only
- * those that are there at a flush reach the engine.
- *
- * A record is forgotten when it is closed and below the floor of its router. So an item without a record was never prepared, unless its
- * attempt is below the floor. No clock is needed to know that.
+ * The locks, outcomes and refusals of a group's transactions (T8). Most records live for milliseconds, so they are kept in memory, and
+ * only those that are there at a flush reach the engine.
  */
 export class Ledger {
   /** Called when a record has changed, in the middle of an entry. */

@@ -8,6 +8,21 @@ import { CachedRecords } from '../cached-records.ts';
 import { SESSION_RANGE, SESSION_TIME_KEY, sessionKey } from '../keys.ts';
 import { pairsIn } from '../pairs.ts';
 
+// A router that gets no response cannot know whether its command was applied: the leader may have died just after the commit. It has to
+// send the command again, and an increment would then count twice. A leader cannot filter such repeats in its own memory, since the
+// repeat goes to its successor. The replicated state therefore has the response to each command, under the router's session and the
+// command's sequence number. A repeat gets this response, and is not evaluated (S1; Raft thesis §6.3).
+//
+// The hard part is to forget safely, because a late copy of a forgotten command would look new. There are two ways:
+//
+// - Each command acknowledges the responses that its router no longer needs. If command 9 has 7 as its `lowestUnanswered`, the
+//   responses up to 6 are dropped. The session keeps the number 7, and so refuses a late copy of command 5.
+// - A router that has died acknowledges nothing. Each command therefore has a deadline, after which it is refused. A session is dropped
+//   only well after its last deadline, when no copy of its commands can be accepted any more.
+//
+// Replicas that read their own clocks would disagree on whether a command has expired. Deadlines are therefore in session time, which
+// the leader writes into the entries. All replicas thus refuse the same commands, and forget the same sessions at the same entry (G20).
+
 /** A deadline may lie at most this far ahead, and a session is kept this long after its last deadline, in milliseconds. */
 export const DEADLINE_AHEAD_MAX_MS = 60_000;
 invariant(
@@ -68,12 +83,7 @@ export type RepeatCheck =
   | { readonly kind: 'repeated'; readonly answer: Uint8Array }
   | { readonly kind: 'expired' | 'answered' | 'sessions-full' };
 
-/**
- * Remembers the responses of commands that a router may send again, so that each command takes effect once (S1; Raft thesis §6.3).
- *
- * Every command acknowledges the responses that its router has received, so that a session holds no others. The time comes with the
- * entries, so that all replicas forget the same sessions at the same entry (G20).
- */
+/** Remembers the responses of commands that a router may send again, so that each command takes effect once (S1). */
 export class Sessions {
   readonly #sessions = new Map<number, Session>();
   readonly #cached = new CachedRecords(SESSION_RANGE);
