@@ -39,7 +39,7 @@ const OF_TOPOLOGY = {
 
 /**
  * All events by the name in their field `event`, with their levels. Programs match on these names, so that none may change. The
- * table in docs/internals/events.md says when each is logged.
+ * table in docs/events.md says when each is logged.
  */
 export const EVENT_LEVELS = {
   ...OF_TOPOLOGY,
