@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest';
 import type { World } from '../../src/sim/index.ts';
 import { seeds } from '../support/seeds.ts';
 import { Workload } from '../support/workload.ts';
-import { createTable, formedWorld } from '../support/world.ts';
+import { createTable, formedWorld, nodeOf } from '../support/world.ts';
 
 async function underLoad(seed: number, change: (world: World) => Promise<void>) {
   const world = await formedWorld(seed);
@@ -133,6 +133,34 @@ describe('fail-over', () => {
         await world.stop(stopping);
         expect(new Set(led.map((group) => world.leader(group)?.name))).toEqual(new Set([oldest]));
       });
+    },
+  );
+
+  test.each(['frozen', 'distant'])(
+    '[R8] a stopping node does not give a busy group to its oldest peer if that is %s',
+    async (trouble) => {
+      const world = await formedWorld(1);
+      const table = await createTable(world, 't');
+      if (trouble === 'distant')
+        world.network.distanceMs = (from, to) => ([from, to].includes('n3') ? 10 : 0);
+      for (const name of ['n3', 'n2']) {
+        await world.stop(name);
+        await world.start(name);
+        await world.run(3_000);
+      }
+      const options = { seed: 1, thinkMs: [5, 15], keys: 300, clientsPerNode: 6 } as const;
+      const workload = new Workload(world, table, options);
+      await world.run(1_000);
+      if (trouble === 'frozen') world.pause('n3');
+      await world.run(100);
+      expect(world.leader(1)?.name).toBe('n1');
+      const handedOver = nodeOf(world, 'n1').handOver();
+      await world.run(200);
+      expect(world.leader(1)?.name).toBe('n2');
+      if (trouble === 'frozen') world.resume('n3');
+      await world.settle(handedOver);
+      await workload.stop();
+      expect(await workload.faults()).toEqual([]);
     },
   );
 

@@ -28,8 +28,8 @@ const FULL_DISK_WITHOUT_MAJORITY_MS = 60_000;
  */
 const BACKLOG_BYTES_MAX = 1024 * 1024;
 const CATCH_UP_HOLD_MS = 1_000;
-/** A follower that lacks no more committed entries than this gets them within one round trip. */
-const HEIR_LAG_MAX = 256;
+/** A follower is distant if its round trips take this many milliseconds longer than those of the nearest one. */
+const DISTANT_MS = 5;
 /**
  * A new process is several times slower until V8 has compiled its code. While the groups that this node leads commit more than this many
  * entries a second, it therefore keeps them until the preferred node has been connected for this long. That node meanwhile compiles
@@ -50,6 +50,7 @@ export interface LeadersOptions {
     | 'isUp'
     | 'isSick'
     | 'isRecovering'
+    | 'probe'
     | 'sendHealth'
     | 'sendSickness'
     | 'sendStanding'
@@ -182,24 +183,34 @@ export class Leaders {
     this.#options.peers.sendHealth(false);
     const until = clock.monotonic() + STEP_ASIDE_MS_MAX;
     const led = [...replicas.all()].filter((replica) => replica.isLeader && replica.hasPeers);
-    for (const replica of led) this.#handToOldest(replica);
+    await Promise.all(led.map((replica) => this.#handToOldest(replica)));
     while (led.some((replica) => replica.isLeader) && clock.monotonic() < until) {
       await wait(clock, POLL_MS);
     }
   }
 
-  /** In a rolling restart, the node that has just returned must not get the groups of the next one while it is warming up. */
-  #handToOldest(replica: Replica): void {
-    const { replicas, peers } = this.#options;
-    const heirs = replicas.members(replica.group).flatMap((id) => {
+  /**
+   * In a rolling restart, the node that has just returned must not get the groups of the next one while it is warming up. But writes pause
+   * until the successor has the whole log. A distant follower is therefore passed over, and so is one that does not catch up in a moment.
+   */
+  async #handToOldest(replica: Replica): Promise<void> {
+    const { clock, replicas, peers } = this.#options;
+    const { commit } = replica.raft;
+    const followers = replicas.members(replica.group).flatMap((id) => {
       const node = replicas.nodeOf(replica.group, id);
-      const isClose = replica.isCaughtUp(id, replica.raft.commit - HEIR_LAG_MAX);
-      return node && isClose && peers.canLead(node)
-        ? [{ id, since: peers.connectedSince(node) }]
-        : [];
+      if (!node || !peers.canLead(node)) return [];
+      return [{ id, node, tripMs: peers.probe(node)?.trips?.fastestMs ?? 0 }];
     });
-    const [oldest] = heirs.toSorted((a, b) => a.since - b.since);
-    if (oldest) replica.transferLeader(oldest.id);
+    const nearestMs = Math.min(...followers.map(({ tripMs }) => tripMs));
+    const heirs = followers
+      .filter(({ tripMs }) => tripMs < nearestMs + DISTANT_MS)
+      .sort((a, b) => peers.connectedSince(a.node) - peers.connectedSince(b.node));
+    if (heirs[0] && !replica.isCaughtUp(heirs[0].id)) await wait(clock, POLL_MS);
+    if (replica.isClosed) return;
+    const heir = heirs.find(
+      ({ id, node }) => peers.canLead(node) && replica.isCaughtUp(id, commit),
+    );
+    if (heir) replica.transferLeader(heir.id);
     // This has no effect if the transfer has begun.
     replica.stepDown();
   }
