@@ -74,7 +74,6 @@ export const APPLY_RULES = {
   'mistyped-index-keys': [11, 'an update must repair a key that does not fit a global index'],
 
   'bound-trust': [12, 'an Allow in a trust policy ends with the key or role that it names'],
-  'conditional-batches': [12, 'a batch of writes may have conditions and updates'],
   'sizes-of-failures': [
     12,
     'an invalid write and each item of a cancelled transaction have a size',

@@ -1,4 +1,5 @@
 import { equalBytes, MalformedError, readU32 } from '../../../base/bytes/index.ts';
+import { supports } from '../../../base/levels/index.ts';
 import type { Reader, Write } from '../../../storage/engine/index.ts';
 import {
   isBlind,
@@ -10,7 +11,6 @@ import {
   type WriteOperation,
   writeWriteOperation,
 } from '../../item/index.ts';
-import { hasRule } from '../../rules/index.ts';
 import type { GroupState } from '../group-state.ts';
 import { ItemChange } from '../item-change.ts';
 import { isStorable } from '../keys.ts';
@@ -34,7 +34,7 @@ export interface BatchMember {
   readonly position: number;
   /** Storage key (item/key.ts). */
   readonly key: Uint8Array;
-  /** It returns no attributes. Without `conditional-batches`, it is a put or a delete without a condition. */
+  /** It returns no attributes. Without `statement-batches`, it is a put or a delete without a condition. */
   readonly operation: WriteOperation;
 }
 
@@ -88,8 +88,7 @@ export const writeBatch: CommandKind<WriteBatchCommand> = {
     members.every(
       ({ key, operation }, i) =>
         isStorable(key) &&
-        (isBlind(operation) ||
-          (hasRule(level, 'conditional-batches') && !returnsItem(operation))) &&
+        (isBlind(operation) || (supports(level, 'statement-batches') && !returnsItem(operation))) &&
         members.every(
           (other, j) =>
             j >= i || (readU32(other.key, 0) === readU32(key, 0) && !equalBytes(other.key, key)),
