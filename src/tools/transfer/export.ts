@@ -108,7 +108,7 @@ export class Export {
     if (format === 'parquet') {
       const layout = { keys: table.keys, earlier, hasChanges: areChanges || feed !== undefined };
       parquet = new ParquetFile({ ...layout, notice });
-      text = this.#parquetOf(table, parquet, isFile ? dirname(output) : undefined);
+      text = this.#parquetOf(table, parquet, isFile ? dirname(targetOf(output)) : undefined);
     } else if (format === 'csv') text = this.#csvOf(table);
     else
       text = writeItems(areChanges ? this.#changesOf(table) : this.#itemsOf(table), {
@@ -292,7 +292,7 @@ async function writeAtomically(
   output: string,
   write: (path: string) => Promise<unknown>,
 ): Promise<void> {
-  const path = existsSync(output) ? realpathSync(output) : resolve(output);
+  const path = targetOf(output);
   const partial = `${path}.${process.pid}.partial`;
   try {
     await write(partial);
@@ -317,4 +317,9 @@ async function save(path: string, bytes: Bytes, isFile: boolean): Promise<Buffer
   } finally {
     await file.close();
   }
+}
+
+/** Follows links, such as /dev/stdout when the shell has redirected it to a file. */
+function targetOf(output: string): string {
+  return existsSync(output) ? realpathSync(output) : resolve(output);
 }

@@ -43,7 +43,7 @@ export class Input {
         detectFormat(source.name, this.#bytesOf(source), options).catch((error: unknown) =>
           failIn(source, error),
         );
-      const format = (await isParquet(source)) ? 'parquet' : (options.format ?? (await detect()));
+      const format = options.format ?? ((await isParquet(source)) ? 'parquet' : await detect());
       this.#formats.set(source, format);
     }
     this.bytesRead = 0;
