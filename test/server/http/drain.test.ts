@@ -7,7 +7,7 @@ function closings(drain: Drain, times: readonly number[]): number[] {
 }
 
 test('a stopping node closes its connections evenly, and after that time all that are left', () => {
-  expect(closings(new Drain(300, 50, 3000), [50, 1050, 2050, 3050])).toEqual([1, 100, 100, 1000]);
+  expect(closings(new Drain(300, 50, 3000), [50, 1050, 2050, 3050])).toEqual([8, 100, 100, 1000]);
 });
 
 test('without a time to drain, every response closes its connection', () => {

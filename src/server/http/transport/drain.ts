@@ -1,3 +1,6 @@
+/** This many connections are closed at once, since the other nodes hardly notice them. */
+const BURST = 8;
+
 /**
  * Decides which responses of a stopping node close their connection. If all did at once, the other nodes would have to accept hundreds of
  * connections in one moment, and one that has just restarted would get their load before it has compiled its code.
@@ -18,8 +21,8 @@ export class Drain {
   /** Whether the response that is sent now is the last on its connection. It is counted if so. */
   closes(now: number): boolean {
     const elapsedMs = now - this.#since;
-    if (elapsedMs < this.#ms && this.#closed * this.#ms > this.#connections * elapsedMs)
-      return false;
+    const isAhead = (this.#closed - BURST) * this.#ms >= this.#connections * elapsedMs;
+    if (isAhead && elapsedMs < this.#ms) return false;
     this.#closed++;
     return true;
   }
